@@ -29,8 +29,8 @@ from portal.letters.dto import IssueView
 from portal.letters.verification import service as verification
 from portal.rehearsal.scenario import SEALING_DELAY
 from portal.wiring.callbacks import install_callbacks, skip_preflight
+from tests.bench.issuer import Issuer, open_issuer
 from tests.support.programs import jars
-from tests.support.scenarios.issuer import Issuer, open_issuer
 
 _SIGNING_WIDTH = 1_200
 _POPPLER_SIZE = 500

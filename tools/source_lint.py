@@ -22,7 +22,7 @@ _SECRET_PATTERNS: Final = (
     r"\b(?:AKIA|ghp_|glpat-|xox[bp]-|sk_live_)\w{10,}",
     r"""(?i)\b(?:secret_key|password|passphrase|client_secret)["']?\s*[:=]\s*["'][^"'{}<>%$ ]{16,}["']""",
 )
-_TEST_MODULE_IMPORT: Final = re.compile(r"(?m)^ *(?:from|import) tests\b[\w.]*(?:\.| import (?:.*, )?)test_")
+_TEST_IMPORT: Final = re.compile(r"(?m)^ *((?:lazy )?(?:from|import) tests\b[^(\n]*(?:\([^)]*\))?)")
 _TABLE_CLASS: Final = re.compile(r"(?m)^class (\w+)\(.*\bBase\b")
 _TABLE_IMPORT_EXCEPTIONS: Final = {
     "campaigns": {
@@ -108,11 +108,24 @@ def find_foreign_table_imports(root: Path) -> Iterator[str]:
                 yield f"{file}: imports {name}, which is private to its package"
 
 
-def find_test_module_imports(root: Path) -> Iterator[str]:
-    """Yield a problem for each file that imports from a test module."""
+def _iter_test_imports(source: str) -> Iterator[str]:
+    """Yield the dotted name of everything that *source* imports from the tests."""
+    for statement in _TEST_IMPORT.finditer(source):
+        (node,) = ast.parse(statement[1]).body
+        assert isinstance(node, ast.Import | ast.ImportFrom)
+        prefix = f"{node.module}." if isinstance(node, ast.ImportFrom) else ""
+        yield from (prefix + alias.name for alias in node.names)
+
+
+def find_forbidden_test_imports(root: Path) -> Iterator[str]:
+    """Yield each import from a test module or a conftest, and each that leaves tests/support."""
     for path in sorted(root.glob("tests/**/*.py")):
-        if _TEST_MODULE_IMPORT.search(path.read_text("utf-8")):
-            yield f"{path.relative_to(root)}: imports a test module; move the shared code to tests/support"
+        file = path.relative_to(root)
+        for name in _iter_test_imports(path.read_text("utf-8")):
+            if re.search(r"\.(test_|conftest\b)", name):
+                yield f"{file}: imports {name}; move the shared code to a module without tests"
+            elif file.is_relative_to("tests/support") and not f"{name}.".startswith("tests.support."):
+                yield f"{file}: imports {name}, which is outside tests/support"
 
 
 def _count_positional_fields(node: ast.ClassDef) -> int:
@@ -208,7 +221,7 @@ def main(root: Path = ROOT) -> int:
     problems = [
         *find_secrets(root),
         *find_foreign_table_imports(root),
-        *find_test_module_imports(root),
+        *find_forbidden_test_imports(root),
         *find_positional_dataclasses(root),
         *find_unknown_keys(root),
     ]

@@ -11,10 +11,10 @@ from tests.api import scenario
 
 
 @pytest.fixture
-def run(portal):
-    with scenario.serve_app(portal) as url:
+def run(api_app):
+    with scenario.serve_app(api_app) as url:
         default_env = {"PORTAL_URL": url, "PORTAL_TOKEN": scenario.token().secret, "LC_ALL": "C"}
-        yield lambda *args, **env: portal.test_cli_runner().invoke(
+        yield lambda *args, **env: api_app.test_cli_runner().invoke(
             args=["portal", "api", *args], env=default_env | env, catch_exceptions=False
         )
 

@@ -10,7 +10,7 @@ from portal.core.permissions import Role
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.members.registry.service import update_association_settings
 from tests.api import scenario
-from tests.drafting.letters import ENGLISH, FINISHED, export_to_word, import_document
+from tests.support.drafting.letters import ENGLISH, FINISHED, export_to_word, import_document
 from tests.support.pdf_files import make_pdf
 
 
@@ -122,8 +122,8 @@ def test_changed_pdf_is_created_replaced_or_sent_only_with_confirmation(api):
 
 
 @pytest.mark.variation
-def test_auditor_can_neither_run_the_cleaner_nor_download_a_draft(portal):
-    api = scenario.create_api_client(portal, scenario.token(scenario.create_user(Role.auditor)).secret)
+def test_auditor_can_neither_run_the_cleaner_nor_download_a_draft(api_app):
+    api = scenario.create_api_client(api_app, scenario.token(scenario.create_user(Role.auditor)).secret)
     file, letter_id = {"name": "damaged.pdf", "content": ""}, scenario.list_path_values()["letter_id"][0]
     assert create(api, file=file).status_code == 403
     assert api.post("/api/v1/letters/preview-pdf", json={"file": file}).status_code == 403

@@ -25,8 +25,8 @@ from portal.signoffs.rounds import closing
 from portal.signoffs.rounds.queries import get_round_row
 from tests.api import scenario as api_scenario
 from tests.application import demo_after_issue
-from tests.application.rows import insert
-from tests.application.small_app import client_of, submit
+from tests.support.app import client_of, submit
+from tests.support.rows import insert
 from tests.support.sessions import client_for
 
 STORED_IN = {
@@ -98,11 +98,11 @@ def make_former_records(api):
 
 
 @pytest.mark.variation
-def test_export_has_every_stored_row_and_every_identifier_resolves(portal, api):
+def test_export_has_every_stored_row_and_every_identifier_resolves(api_app, api):
     former = make_former_records(api)
-    auditor = client_of(portal, api_scenario.create_user(Role.auditor))
+    auditor = client_of(api_app, api_scenario.create_user(Role.auditor))
     task_url = submit(auditor, "/exports", table="all", kind="csv").location
-    portal.extensions["rensho-worker"]().drain()
+    api_app.extensions["rensho-worker"]().drain()
     tables = read_tables(auditor.get(f"{task_url}/file").data)
 
     ids = {name: sorted(row["id"] for row in tables[name]) for name in STORED_IN}
@@ -126,7 +126,7 @@ def test_export_has_every_stored_row_and_every_identifier_resolves(portal, api):
 
 
 @pytest.mark.integration
-def test_every_api_list_can_be_exported_as_a_table(portal, api):
+def test_every_api_list_can_be_exported_as_a_table(api_app, api):
     assert {name for name, item in OPERATIONS.items() if item.paging} == {
         f"list_{name}" for name in (*exports.EXPORT_TABLES, "works", "letter_deliveries")
     }
@@ -145,8 +145,8 @@ def test_every_api_list_can_be_exported_as_a_table(portal, api):
         columns = {"letter_id": round_.letter_id, "round_id": round_.id, "confirmed_at": round_.opened_at}
         insert(session, "sign_on_request", state="pending", email="pat@nova.example", **columns)
     auditor, worker = (
-        client_of(portal, api_scenario.create_user(Role.auditor)),
-        portal.extensions["rensho-worker"](),
+        client_of(api_app, api_scenario.create_user(Role.auditor)),
+        api_app.extensions["rensho-worker"](),
     )
 
     def export(table, kind):
@@ -172,10 +172,10 @@ def test_every_api_list_can_be_exported_as_a_table(portal, api):
 
 @pytest.mark.variation
 @pytest.mark.parametrize("role", [Role.case_manager, Role.administrator])
-def test_every_role_that_exports_gets_all_tables(portal, role):
-    client = client_of(portal, api_scenario.create_user(role))
+def test_every_role_that_exports_gets_all_tables(api_app, role):
+    client = client_of(api_app, api_scenario.create_user(role))
     task_url = submit(client, "/exports", table="all", kind="xlsx").location
-    portal.extensions["rensho-worker"]().drain()
+    api_app.extensions["rensho-worker"]().drain()
     archive = zipfile.ZipFile(io.BytesIO(client.get(f"{task_url}/file").data))
     assert archive.namelist() == [f"{name}.xlsx" for name in exports.EXPORT_TABLES]
 
@@ -190,9 +190,9 @@ def create_feed_url(browser) -> str:
 
 
 @pytest.mark.variation
-def test_calendar_feed_contains_only_deadlines_visible_to_the_user(portal, api):
+def test_calendar_feed_contains_only_deadlines_visible_to_the_user(api_app, api):
     def events(person_id):
-        feed = portal.test_client().get(create_feed_url(client_for(portal, person_id)))
+        feed = api_app.test_client().get(create_feed_url(client_for(api_app, person_id)))
         return {item["UID"]: item for item in Calendar.from_ical(feed.data).events}
 
     vote = api.get(f"/api/v1/rounds/{api_scenario.list_path_values()['round_id'][-1]}").json
@@ -209,15 +209,15 @@ def test_calendar_feed_contains_only_deadlines_visible_to_the_user(portal, api):
     assert events(api_scenario.create_user(Role.viewer, member_id=invited_id).person_id) == {}
 
 
-def test_calendar_url_is_revocable_and_is_not_an_api_token(portal):
-    browser, anonymous = client_of(portal, api_scenario.create_user()), portal.test_client()
+def test_calendar_url_is_revocable_and_is_not_an_api_token(api_app):
+    browser, anonymous = client_of(api_app, api_scenario.create_user()), api_app.test_client()
     old_url, new_url = create_feed_url(browser), create_feed_url(browser)
     assert [
         anonymous.get(path).status_code
         for path in (old_url, new_url, f"/calendar/{api_scenario.token().secret}.ics")
     ] == [404, 200, 404]
     assert (
-        api_scenario.create_api_client(portal, new_url[len("/calendar/") : -len(".ics")])
+        api_scenario.create_api_client(api_app, new_url[len("/calendar/") : -len(".ics")])
         .get("/api/v1/members")
         .status_code
         == 401

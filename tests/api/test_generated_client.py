@@ -31,16 +31,16 @@ pytestmark = pytest.mark.integration
 
 
 @pytest.fixture
-def call(portal, tmp_path, monkeypatch):
+def call(api_app, tmp_path, monkeypatch):
     """Return a function that calls ``tag.operation`` as an OAuth client and returns the typed response."""
-    (tmp_path / "openapi.json").write_bytes(portal.test_client().get("/api/v1/openapi.json").data)
+    (tmp_path / "openapi.json").write_bytes(api_app.test_client().get("/api/v1/openapi.json").data)
     (tmp_path / "settings.json").write_text('{"post_hooks": []}')
     generator = Path(sys.executable).with_name("openapi-python-client")
     options = ["--path=openapi.json", "--config=settings.json", "--meta=none", "--fail-on-warning"]
     subprocess.run([generator, "generate", *options], cwd=tmp_path, check=True)
     monkeypatch.syspath_prepend(tmp_path)
     credentials = api_scenario.token(client=True)
-    with api_scenario.serve_app(portal) as url, OAuth2Session(credentials.id, credentials.secret) as oauth:
+    with api_scenario.serve_app(api_app) as url, OAuth2Session(credentials.id, credentials.secret) as oauth:
         token = oauth.fetch_token(f"{url}/api/oauth/token")["access_token"]
         with importlib.import_module("rensho_client").AuthenticatedClient(
             f"{url}/api/v1", token=token
@@ -66,7 +66,7 @@ def in_days(days: int) -> str:
     return (api_scenario.now().at + timedelta(days=days)).isoformat()
 
 
-def test_generated_client_runs_campaign_from_import_to_response(portal, call):
+def test_generated_client_runs_campaign_from_import_to_response(api_app, call):
     table = {"file": file("members.csv", "code,name,category\nkumo-new,Kumo Lanterns,games\n")}
     difference = call("members.compare_registry", body=table)
     (member,) = call("members.import_registry", body=table | {"digest": difference.digest}).members
@@ -146,8 +146,8 @@ def test_generated_client_runs_campaign_from_import_to_response(portal, call):
     issue_letter(
         api_scenario.create_user(),
         draft.id,
-        portal.extensions["rensho-installation"],
-        portal.extensions["rensho-worker"](),
+        api_app.extensions["rensho-installation"],
+        api_app.extensions["rensho-worker"](),
     )
 
     (issue,) = call("letters.list_issues", campaign.id).items

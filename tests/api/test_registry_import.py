@@ -17,7 +17,7 @@ from portal.members.registry import importer
 from portal.members.registry.importer import plan_import, save_import_columns
 from tests.api import scenario
 from tests.bench.query_counter import count_queries
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 from tests.support.member_import import import_members
 
 DIFFERENCE = "/api/v1/registry/difference"
@@ -201,16 +201,16 @@ def test_columns_saved_during_planning_fail_the_import(api, monkeypatch):
     assert api.post(IMPORT, json=body).status_code == 409
 
 
-def test_token_revoked_during_planning_cannot_import(portal, monkeypatch):
+def test_token_revoked_during_planning_cannot_import(api_app, monkeypatch):
     owner = scenario.create_user()
     token = scenario.token(owner)
-    api = scenario.create_api_client(portal, token.secret)
+    api = scenario.create_api_client(api_app, token.secret)
     body = preview_body(api)
     run_before_writing(monkeypatch, lambda: db.run(revoke_token, owner, token_id=token.id))
     assert api.post(IMPORT, json=body).status_code == 401
 
 
-def test_file_is_not_read_without_the_permission_to_import(portal):
+def test_file_is_not_read_without_the_permission_to_import(api_app):
     body = operations.RegistryImport(file={"name": "m.csv", "content": "not base64"}, digest="")
     with pytest.raises(Forbidden):
         operations._prepare_import(make_actor(Role.viewer), body)

@@ -10,14 +10,14 @@ from portal.api.auth import tokens
 from portal.core.digest import digest_bytes
 from portal.members.models import Association
 from portal.web.installation import SETTINGS_KEY
-from tests.application.small_app import client_with_new_seat, submit
-from tests.correspondence.conftest import (
+from tests.support.app import client_with_new_seat, submit
+from tests.support.correspondence.publication import publish
+from tests.support.correspondence.rows import (
     PROJECTION,
     SEALED,
     CorrespondenceFixture,
     create_correspondence_fixture,
 )
-from tests.support.correspondence.publication import publish
 
 pytestmark = pytest.mark.both_databases
 

@@ -5,12 +5,9 @@ import sqlalchemy as sa
 from alembic.script import ScriptDirectory
 
 from portal import db
-from tests.conftest import postgres_cluster
-from tests.support.application.migrations import empty_database
 
 pytestmark = [pytest.mark.variation, pytest.mark.both_databases]
 
-__all__ = ["empty_database", "postgres_cluster"]
 
 AT = "2026-11-20T09:00:00.000000Z"
 INSERT_OLD_SEAT = """

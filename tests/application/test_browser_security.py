@@ -11,8 +11,8 @@ from portal import db
 from portal.app import create_app
 from portal.config.settings import ROOT, Settings
 from portal.web.access import PUBLIC, get_endpoint_access
-from tests.application.conftest import sign_in
-from tests.application.crawl import list_parameterless_urls
+from tests.application.demo_site import sign_in
+from tests.support.crawl import list_parameterless_urls
 
 SCRIPTS = sorted((ROOT / "static" / "js").glob("*.js"))
 
@@ -62,9 +62,9 @@ def test_https_cookies_are_host_prefixed_secure_httponly_and_samesite(public_por
 
 @pytest.mark.integration
 @pytest.mark.asvs("3.4.2", "3.5.2")
-def test_no_response_has_cors_headers(app: Flask, personas) -> None:
-    client = sign_in(app, personas["member"])
-    for url in [*list_parameterless_urls(app), "/static/img/mark.svg", "/nothing"]:
+def test_no_response_has_cors_headers(demo_app: Flask, personas) -> None:
+    client = sign_in(demo_app, personas["member"])
+    for url in [*list_parameterless_urls(demo_app), "/static/img/mark.svg", "/nothing"]:
         for method in ("GET", "OPTIONS"):
             response = client.open(url, method=method, headers={"Origin": "https://other.example"})
             assert [name for name, _value in response.headers if name.startswith("Access-Control-")] == [], (
@@ -84,15 +84,15 @@ def test_every_text_response_declares_utf8_charset(crawl_as) -> None:
 
 @pytest.mark.integration
 @pytest.mark.asvs("14.3.2", "14.2.2")
-def test_pages_that_require_sign_in_are_not_cacheable(app: Flask, personas) -> None:
-    with app.app_context():
+def test_pages_that_require_sign_in_are_not_cacheable(demo_app: Flask, personas) -> None:
+    with demo_app.app_context():
         protected = [
             r.rule
-            for r in app.url_map.iter_rules()
+            for r in demo_app.url_map.iter_rules()
             if get_endpoint_access(r.endpoint) != PUBLIC and not r.arguments
         ]
-    client = sign_in(app, personas["staff 1"])
-    for url in [*(rule for rule in protected if rule in list_parameterless_urls(app)), "/"]:
+    client = sign_in(demo_app, personas["staff 1"])
+    for url in [*(rule for rule in protected if rule in list_parameterless_urls(demo_app)), "/"]:
         assert "no-store" in client.get(url).headers["Cache-Control"], url
 
 

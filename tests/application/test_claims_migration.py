@@ -5,14 +5,11 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.works.claim_rules import NOT_OURS, ClaimAnswer
-from tests.application.rows import insert
-from tests.conftest import postgres_cluster
-from tests.support.application.migrations import VERSIONS, empty_database
-from tests.works.sample_lists import make_works_scenario
+from tests.support.application.migrations import VERSIONS
+from tests.support.rows import insert
+from tests.support.works.sample_lists import make_works_scenario
 
 pytestmark = pytest.mark.both_databases
-
-__all__ = ["empty_database", "postgres_cluster"]
 
 
 @pytest.mark.integration

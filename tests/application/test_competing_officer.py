@@ -46,11 +46,11 @@ from portal.tasks import service as tasks
 from portal.works.claims.service import list_work_claims
 from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.submissions.service import list_submission_history
-from tests.identity.pages import small_app
-from tests.signoffs.scenario import CONSENTS, build_scenario, start_of_minute
+from tests.support.app import create_test_app
 from tests.support.application.file_content import read_content
 from tests.support.audit import inventory, readers
 from tests.support.audit.contents import read_emails
+from tests.support.scenario import CONSENTS, build_scenario, start_of_minute
 from tests.support.scenarios.corrections import add_second_staff_user, confirm, propose
 from tests.support.scenarios.works_lists import submit
 from tests.support.sessions import client_for
@@ -59,7 +59,7 @@ SECRET = re.compile(r"Zephyr\s+(?!ours)[a-z]", re.IGNORECASE)
 
 
 @pytest.fixture
-def scenario(sqlite_database):
+def open_scenario(sqlite_database):
     built = build_scenario(count=4, officers=1, at=start_of_minute())
     built.submissions.clear()
     built.open("1", deadline=built.staff.at + timedelta(days=14), requests=False)
@@ -81,11 +81,11 @@ def link_chair(scenario, way="contact"):
 
 
 @pytest.mark.parametrize("way", ["seat", "request", "contact"])
-def test_officer_who_acts_for_a_member_needs_another_role_for_private_data(scenario, way):
-    officer, case = scenario.officers[0], {"campaign_id": scenario.campaign_id}
-    own, rival = (scenario.sign(n, "decline", reason="In talks").signoff for n in (0, 1))
+def test_officer_who_acts_for_a_member_needs_another_role_for_private_data(open_scenario, way):
+    officer, case = open_scenario.officers[0], {"campaign_id": open_scenario.campaign_id}
+    own, rival = (open_scenario.sign(n, "decline", reason="In talks").signoff for n in (0, 1))
     task_id = db.run(request_campaign_export, officer, **case)
-    chair = replace(officer, own_member_ids=db.fetch(find_own_member_ids, link_chair(scenario, way)))
+    chair = replace(officer, own_member_ids=db.fetch(find_own_member_ids, link_chair(open_scenario, way)))
 
     db.read(signoffs.get_receipt, chair, signoff_id=own.id)
     db.read(list_submission_history, chair, member_id=own.member_id, **case)
@@ -100,7 +100,7 @@ def test_officer_who_acts_for_a_member_needs_another_role_for_private_data(scena
         with pytest.raises((Forbidden, NotFound)):
             read(chair)
     for export in (
-        partial(db.read, signoffs.get_round_receipts, round_id=scenario.round.id, vkey=""),
+        partial(db.read, signoffs.get_round_receipts, round_id=open_scenario.round.id, vkey=""),
         partial(db.read, get_full_record, issue_id=""),
         partial(db.run, enqueue_bundle, issue_id=""),
         partial(db.run, enqueue_case_file, **case),
@@ -108,7 +108,7 @@ def test_officer_who_acts_for_a_member_needs_another_role_for_private_data(scena
     ):
         with pytest.raises(Forbidden):
             export(chair)
-    exhibit = db.fetch(evidence.load_exhibits, scenario.campaign_id)[0]
+    exhibit = db.fetch(evidence.load_exhibits, open_scenario.campaign_id)[0]
     assert db.read(evidence.is_shared, chair, replace(exhibit, offered_by=own.member_id))
     assert not db.read(evidence.is_shared, chair, replace(exhibit, offered_by=rival.member_id))
 
@@ -130,13 +130,13 @@ def decline_invitation(scenario, member_id):
     db.run(decline, scenario.staff)
 
 
-def test_officer_reads_only_their_own_companys_reservation_and_reasons(scenario, tmp_path):
-    app, seat, rival_id = small_app(tmp_path), link_chair(scenario), scenario.member_ids[1]
-    reserve(scenario, 0, "Our own doubt", "Our own reply")
-    reserve(scenario, 1, "Zephyr reserved", "Zephyr replied")
-    decline_invitation(scenario, rival_id)
-    chair, staff = client_for(app, seat.person_id, seat.id), client_for(app, scenario.staff.person_id)
-    status = f"/rounds/{scenario.round.id}"
+def test_officer_reads_only_their_own_companys_reservation_and_reasons(open_scenario, tmp_path):
+    app, seat, rival_id = create_test_app(tmp_path), link_chair(open_scenario), open_scenario.member_ids[1]
+    reserve(open_scenario, 0, "Our own doubt", "Our own reply")
+    reserve(open_scenario, 1, "Zephyr reserved", "Zephyr replied")
+    decline_invitation(open_scenario, rival_id)
+    chair, staff = client_for(app, seat.person_id, seat.id), client_for(app, open_scenario.staff.person_id)
+    status = f"/rounds/{open_scenario.round.id}"
     for url in (f"/members/{rival_id}", status):
         assert SECRET.search(staff.get(url).text)
         page = chair.get(url).text
@@ -144,9 +144,9 @@ def test_officer_reads_only_their_own_companys_reservation_and_reasons(scenario,
     assert ("Our own doubt" in page, "Our own reply" in page, page.count("Replied")) == (True, True, 2)
 
 
-def test_officer_reads_only_their_own_companys_enquiries(scenario):
-    officer, case = scenario.officers[0], {"campaign_id": scenario.campaign_id}
-    chair = replace(officer, own_member_ids=frozenset(scenario.member_ids[:1]))
+def test_officer_reads_only_their_own_companys_enquiries(open_scenario):
+    officer, case = open_scenario.officers[0], {"campaign_id": open_scenario.campaign_id}
+    chair = replace(officer, own_member_ids=frozenset(open_scenario.member_ids[:1]))
 
     def add_enquiries(session, actor):
         values = {
@@ -156,11 +156,11 @@ def test_officer_reads_only_their_own_companys_enquiries(scenario):
             "raised_at": actor.at,
             "raised_by": actor.person_id,
         }
-        rows = [Inquiry(id=new_id(), member_id=key, **values) for key in scenario.member_ids[:2]]
+        rows = [Inquiry(id=new_id(), member_id=key, **values) for key in open_scenario.member_ids[:2]]
         session.add_all(rows)
         return [row.id for row in rows]
 
-    own, rival = db.run(add_enquiries, scenario.staff)
+    own, rival = db.run(add_enquiries, open_scenario.staff)
     for reader, expected in ((officer, {own, rival}), (chair, {own})):
         assert {one.id for one in db.read(list_campaign_inquiries, reader, **case)} == expected
     db.read(get_inquiry, chair, inquiry_id=own)
@@ -221,12 +221,12 @@ def check_links(client, *starts):
 
 
 @pytest.mark.integration
-def test_crawl_finds_no_secret_of_a_competitor_and_no_closed_link(scenario, tmp_path):
-    app, staff, seat = small_app(tmp_path), scenario.staff, link_chair(scenario)
+def test_crawl_finds_no_secret_of_a_competitor_and_no_closed_link(open_scenario, tmp_path):
+    app, staff, seat = create_test_app(tmp_path), open_scenario.staff, link_chair(open_scenario)
     installation, client = app.extensions["rensho-installation"], client_for(app, seat.person_id, seat.id)
     for row in inventory.list_rows("exhibit"):
         installation.files.put(str(row.number).encode())
-    signoff_id, status = answer(scenario), f"/rounds/{scenario.round.id}"
+    signoff_id, status = answer(open_scenario), f"/rounds/{open_scenario.round.id}"
     assert SECRET.search(client_for(app, staff.person_id).get(status).text)
     check_links(client, "/", status)
     found = lxml.html.fromstring(client.get("/search?q=Zephyr").text).text_content()
@@ -236,43 +236,50 @@ def test_crawl_finds_no_secret_of_a_competitor_and_no_closed_link(scenario, tmp_
     assert "Your company, Company 0, Inc., has not signed." in page.text_content()
     assert page.xpath("//q[following-sibling::*[1][.='Recipient only']]/bdi/text()") == ["Salt Road"]
 
-    scenario.countersign()
+    open_scenario.countersign()
     issue = db.run(
         issuance.reserve_issue,
         staff,
-        letter_id=scenario.letter_id,
+        letter_id=open_scenario.letter_id,
         installation=installation,
         accept_empty_annex=True,
     )
     issuance.seal_issue(staff, issue_id=issue.id, installation=installation)
-    rival_id = scenario.member_ids[2]
+    rival_id = open_scenario.member_ids[2]
     db.run(
         withdraw_signoff,
-        scenario.signatories[rival_id],
-        round_id=scenario.round.id,
+        open_scenario.signatories[rival_id],
+        round_id=open_scenario.round.id,
         key="w" * 32,
         reason="Zephyr withdrew",
     )
-    enquirer, case = scenario.signatories[scenario.member_ids[1]], {"campaign_id": scenario.campaign_id}
+    enquirer, case = (
+        open_scenario.signatories[open_scenario.member_ids[1]],
+        {"campaign_id": open_scenario.campaign_id},
+    )
     enquiry = db.run(raise_inquiry, enquirer, text="Zephyr enquired", **case)
     db.run(answer_inquiry, staff, inquiry_id=enquiry.id, answer="Zephyr answered")
-    decline_invitation(scenario, rival_id)
-    check_links(client, "/", "/log", f"/issues/{issue.id}", f"/campaigns/{scenario.campaign_id}/next")
+    decline_invitation(open_scenario, rival_id)
+    check_links(client, "/", "/log", f"/issues/{issue.id}", f"/campaigns/{open_scenario.campaign_id}/next")
 
     # Pages, files and API operations that nothing links to.
     token = db.run(
-        tokens.create_token, scenario.officers[0], name="All", valid_for=timedelta(days=1), scopes=list(Scope)
+        tokens.create_token,
+        open_scenario.officers[0],
+        name="All",
+        valid_for=timedelta(days=1),
+        scopes=list(Scope),
     )
     values = {
-        "campaign_id": scenario.campaign_id,
-        "letter_id": scenario.letter_id,
-        "round_id": scenario.round.id,
+        "campaign_id": open_scenario.campaign_id,
+        "letter_id": open_scenario.letter_id,
+        "round_id": open_scenario.round.id,
         "issue_id": issue.id,
         "signoff_id": signoff_id,
         "inquiry_id": enquiry.id,
-        "revision_id": scenario.round.revision_id,
+        "revision_id": open_scenario.round.revision_id,
         "member_id": rival_id,
-        "submission_id": scenario.submissions[rival_id].id,
+        "submission_id": open_scenario.submissions[rival_id].id,
         "number": 1,
         "kind": "csv",
     }

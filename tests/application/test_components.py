@@ -8,7 +8,7 @@ from flask import Flask
 
 from portal.config.settings import ROOT
 from portal.web import assets
-from tests.application.html_checks import page
+from tests.support.html_checks import page
 
 TEMPLATES = ROOT / "templates"
 COMPONENT_TEMPLATES = (

@@ -10,9 +10,9 @@ import lxml.html
 import pytest
 
 from portal.identity.mfa import totp
-from tests.application.crawl import crawl
 from tests.signoffs.views.browsing import Page
 from tests.support.audit.contents import extract_text, read_emails
+from tests.support.crawl import crawl
 from tests.walk.installation import open_installation
 
 pytestmark = pytest.mark.integration

@@ -27,8 +27,8 @@ def _find_digests_in_database() -> set[str]:
 
 
 @pytest.mark.parametrize("which", ["files", "passing"])
-def test_every_stored_file_named_in_database_is_protected_from_cleanup(app, which):
-    installation = app.extensions["rensho-installation"]
+def test_every_stored_file_named_in_database_is_protected_from_cleanup(demo_app, which):
+    installation = demo_app.extensions["rensho-installation"]
     store, where = (
         (installation.files, db.PERMANENT_FILES)
         if which == "files"
@@ -40,20 +40,22 @@ def test_every_stored_file_named_in_database_is_protected_from_cleanup(app, whic
     assert which == "passing" or stored & referenced  # The demo has at least the exhibits' files.
 
 
-def test_file_cleanup_deletes_orphans_and_keeps_referenced_files(app):
-    installation = app.extensions["rensho-installation"]
+def test_file_cleanup_deletes_orphans_and_keeps_referenced_files(demo_app):
+    installation = demo_app.extensions["rensho-installation"]
     orphan = installation.files.put(b"left by a request that was rejected")
     required = db.read(lambda session, _actor: list_required_digests(session), system_actor(AT))
     # Run only this job, because other tests share the installation.
-    (cleanup,) = [job for job in app.extensions["rensho-worker"]()._schedule if job.kind == "files.sweep"]
+    (cleanup,) = [
+        job for job in demo_app.extensions["rensho-worker"]()._schedule if job.kind == "files.sweep"
+    ]
     cleanup.handler(system_actor(AT + timedelta(days=3)), {})
     stored = {file.name for file in installation.files.backend.names()}
     assert f"{orphan[7:9]}/{orphan[9:]}" not in stored
     assert {f"{digest[7:9]}/{digest[9:]}" for digest in required} <= stored
 
 
-def test_stored_file_check_reports_digest_of_corrupted_file(app):
-    installation = app.extensions["rensho-installation"]
+def test_stored_file_check_reports_digest_of_corrupted_file(demo_app):
+    installation = demo_app.extensions["rensho-installation"]
     actor = system_actor(AT)
     required = db.read(lambda session, _actor: list_required_digests(session), actor)
     (intact,) = verify_stored_files(required, installation.files)
@@ -72,7 +74,7 @@ def test_stored_file_check_reports_digest_of_corrupted_file(app):
     assert "damaged" in str(finding[1])
 
 
-def test_doctor_command_reads_stored_files_outside_a_transaction(app, monkeypatch):
+def test_doctor_command_reads_stored_files_outside_a_transaction(demo_app, monkeypatch):
     """Reading may take hours, and PostgreSQL ends a transaction that is idle for a minute."""
     get, open_connections = FileStore.get, []
 
@@ -81,6 +83,6 @@ def test_doctor_command_reads_stored_files_outside_a_transaction(app, monkeypatc
         return get(store, digest)
 
     monkeypatch.setattr(FileStore, "get", recording_get)
-    output = app.test_cli_runner().invoke(args=["portal", "doctor"]).output
+    output = demo_app.test_cli_runner().invoke(args=["portal", "doctor"]).output
     assert "All stored files are present" in output
     assert set(open_connections) == {0}

@@ -3,8 +3,8 @@
 import pytest
 from flask import Flask
 
-from tests.application.html_checks import InvalidPage, ValidatingClient, page
 from tests.support import tiers
+from tests.support.html_checks import InvalidPage, ValidatingClient, page
 
 VALID_PAGE = (
     '<!doctype html><html lang="en"><head><meta charset="utf-8"><title>Members – Rensho</title></head><body><main id="content">'

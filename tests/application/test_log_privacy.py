@@ -18,10 +18,11 @@ from portal.audit import commitment, log
 from portal.core.actor import system_actor
 from portal.core.digest import canonical_json
 from portal.signoffs.receipts.verification import verify_logged
-from tests.application.conftest import Installation, Persona, sign_in
-from tests.application.rows import insert
-from tests.application.small_app import small_app
+from tests.application.demo_site import Installation, Persona, sign_in
+from tests.support.app import create_test_app
 from tests.support.application.public_log import served
+from tests.support.databases import use_sqlite_copy
+from tests.support.rows import insert
 
 pytestmark = pytest.mark.integration
 
@@ -70,10 +71,10 @@ def find_leaks(data: str, words: set[str]) -> set[str]:
 
 
 @pytest.fixture
-def app(app: Flask) -> Flask:
+def checkpointed_app(demo_app: Flask) -> Flask:
     """Return the application with a current checkpoint, so that proofs and tiles are served too."""
-    db.run(log.sign_checkpoint, system_actor(datetime.now(UTC)), key=app.extensions["rensho-log-key"])
-    return app
+    db.run(log.sign_checkpoint, system_actor(datetime.now(UTC)), key=demo_app.extensions["rensho-log-key"])
+    return demo_app
 
 
 def load_entry_contents(database: db.Database) -> Sequence[tuple[int, str]]:
@@ -85,23 +86,23 @@ def load_entry_contents(database: db.Database) -> Sequence[tuple[int, str]]:
 
 
 @pytest.mark.asvs("14.2.4", "16.2.5")
-def test_public_log_reveals_no_member_user_or_work_data(app: Flask, installation: Installation) -> None:
-    secrets = load_confidential_values(installation.database)
+def test_public_log_reveals_no_member_user_or_work_data(checkpointed_app: Flask, demo: Installation) -> None:
+    secrets = load_confidential_values(demo.database)
     assert len(secrets) > 50
     leaks = {
         url: find_leaks(data.decode("utf-8", "ignore"), secrets)
-        for url, data in served(app, installation.database)
+        for url, data in served(checkpointed_app, demo.database)
     }
     assert len(leaks) > 100
     assert {url: leaked for url, leaked in leaks.items() if leaked} == {}
 
 
 def test_confidential_log_entries_are_served_as_equal_length_commitments(
-    app: Flask, installation: Installation
+    checkpointed_app: Flask, demo: Installation
 ) -> None:
     """Except for issued letters, an entry has only a time and a hash: no tally, count or kind."""
     lengths = set()
-    for url, data in served(app, installation.database):
+    for url, data in served(checkpointed_app, demo.database):
         if not url.startswith("/log/entry/"):
             continue
         entry = json.loads(data)
@@ -113,9 +114,9 @@ def test_confidential_log_entries_are_served_as_equal_length_commitments(
     assert len(lengths) == 1
 
 
-def test_no_log_entry_contains_unsalted_digest_of_its_content(installation: Installation) -> None:
+def test_no_log_entry_contains_unsalted_digest_of_its_content(demo: Installation) -> None:
     """Someone who guesses an entry's entire content cannot confirm the guess."""
-    with installation.database.read.connect() as connection:
+    with demo.database.read.connect() as connection:
         rows = connection.execute(
             sa.text("SELECT entry, content FROM log_entry WHERE content IS NOT NULL")
         ).all()
@@ -125,9 +126,9 @@ def test_no_log_entry_contains_unsalted_digest_of_its_content(installation: Inst
             assert sha256(guess).hexdigest() not in bytes(entry).decode()
 
 
-def test_leak_search_finds_member_data_in_confidential_log_content(installation: Installation) -> None:
-    secrets = load_confidential_values(installation.database)
-    entries = load_entry_contents(installation.database)
+def test_leak_search_finds_member_data_in_confidential_log_content(demo: Installation) -> None:
+    secrets = load_confidential_values(demo.database)
+    entries = load_entry_contents(demo.database)
     # About half contain such data. The number of sign-in entries depends on which tests ran earlier.
     assert sum(bool(find_leaks(content, secrets)) for _, content in entries) > len(entries) / 3
     assert any("tally" in content or "works" in content for _, content in entries)
@@ -146,7 +147,8 @@ def test_leak_search_finds_member_name_only_when_log_entry_is_public(
             monkeypatch.setattr(commitment, "is_public_kind", lambda _kind: True)
         folder = tmp_path / str(is_public)
         folder.mkdir()
-        with small_app(folder, sqlite_template) as app:
+        with use_sqlite_copy(sqlite_template, folder):
+            app = create_test_app(folder)
             actor = system_actor(datetime.now(UTC))
             db.run(use_case, actor)
             db.run(log.sign_checkpoint, actor, key=app.extensions["rensho-log-key"])
@@ -163,9 +165,9 @@ def test_leak_search_finds_member_name_only_when_log_entry_is_public(
 # --- Staff access ---
 
 
-def test_only_staff_can_read_content_of_confidential_log_entries(app: Flask, personas) -> None:
+def test_only_staff_can_read_content_of_confidential_log_entries(checkpointed_app: Flask, personas) -> None:
     staff = next(persona for name, persona in personas.items() if name.startswith("staff"))
-    client = sign_in(app, staff)
+    client = sign_in(checkpointed_app, staff)
     page = client.get("/log").text
     kinds = [line for line in page.split("<code>") if ":" in line.partition("</code>")[0]]
     assert len(kinds) >= 40
@@ -177,7 +179,7 @@ def test_only_staff_can_read_content_of_confidential_log_entries(app: Flask, per
     assert response.json["content"]["kind"] == kind
     assert commitment.verify_opening(bytes(entry), response.json)
     for name in ("anonymous", "member"):
-        other = sign_in(app, personas[name])
+        other = sign_in(checkpointed_app, personas[name])
         assert other.get(f"/log/entry/{position}/opening.json").status_code in {303, 403, 404}
         assert kind not in other.get("/log").text
 
@@ -185,7 +187,9 @@ def test_only_staff_can_read_content_of_confidential_log_entries(app: Flask, per
 # --- Members' proofs ---
 
 
-def test_signoff_log_proof_verifies_offline_and_is_private_to_its_member(app: Flask, personas) -> None:
+def test_signoff_log_proof_verifies_offline_and_is_private_to_its_member(
+    checkpointed_app: Flask, personas
+) -> None:
     with db.get_database().read.connect() as connection:
         rows = connection.execute(
             sa.text(
@@ -194,16 +198,16 @@ def test_signoff_log_proof_verifies_offline_and_is_private_to_its_member(app: Fl
             )
         ).all()
     (signoff_id, digest, seat_id, person_id, member_id), *_others = rows
-    client = sign_in(app, Persona("voter", person_id, seat_id, member_id))
+    client = sign_in(checkpointed_app, Persona("voter", person_id, seat_id, member_id))
     url = f"/signoffs/{signoff_id}/proof.json"
     assert url in client.get(f"/signoffs/{signoff_id}").text
     response = client.get(url)
     assert response.headers["Cache-Control"] == "no-store"
-    vkey = app.test_client().get("/log/vkey").text
+    vkey = checkpointed_app.test_client().get("/log/vkey").text
     assert verify_logged(response.json, vkey)
     assert response.json["receipt"]["digest"] == digest
     assert not verify_logged({**response.json, "opening": {}}, vkey)
     outsider = next(row for row in rows if row.member_id != member_id)
-    other = sign_in(app, Persona("other", outsider.person_id, outsider[2], outsider.member_id))
+    other = sign_in(checkpointed_app, Persona("other", outsider.person_id, outsider[2], outsider.member_id))
     assert other.get(url).status_code == 404
-    assert app.test_client().get(url).status_code == 303
+    assert checkpointed_app.test_client().get(url).status_code == 303

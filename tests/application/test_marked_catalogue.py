@@ -9,9 +9,7 @@ from werkzeug.test import TestResponse
 
 from portal.notifications import delivery
 from portal.notifications.content.rendering import render_email
-from tests.application.conftest import Installation, sign_in
-from tests.application.crawl import crawl, list_parameterless_urls
-from tests.application.html_checks import page
+from tests.application.demo_site import Installation, sign_in
 from tests.application.marked_catalogue import (
     Corpus,
     find_untranslated,
@@ -20,6 +18,8 @@ from tests.application.marked_catalogue import (
     outside_marks,
 )
 from tests.support.application.personas import CRAWL_PERSONAS, select_personas
+from tests.support.crawl import crawl, list_parameterless_urls
+from tests.support.html_checks import page
 
 pytestmark = pytest.mark.integration
 
@@ -32,18 +32,18 @@ EXEMPT_PAGES = {
 
 
 @pytest.fixture(scope="session")
-def corpus(installation: Installation) -> Corpus:
-    backend = installation.mailer.backend
+def corpus(demo: Installation) -> Corpus:
+    backend = demo.mailer.backend
     assert isinstance(backend, delivery.InboxMailer)
-    return Corpus(installation.database, backend.folder)
+    return Corpus(demo.database, backend.folder)
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    "installation", [pytest.param("in the vote", marks=pytest.mark.soak), "after the letter"], indirect=True
+    "demo", [pytest.param("in the vote", marks=pytest.mark.soak), "after the letter"], indirect=True
 )
 @pytest.mark.parametrize("name", CRAWL_PERSONAS)
-def test_no_page_shows_untranslated_text(app: Flask, corpus: Corpus, personas, name: str) -> None:
+def test_no_page_shows_untranslated_text(demo_app: Flask, corpus: Corpus, personas, name: str) -> None:
     untranslated: dict[str, str] = {}
     checked = []
 
@@ -57,17 +57,20 @@ def test_no_page_shows_untranslated_text(app: Flask, corpus: Corpus, personas, n
 
     with mark_translations():
         crawl(
-            sign_in(app, personas[name]), ["/", *list_parameterless_urls(app)], check_response, alike_pages=1
+            sign_in(demo_app, personas[name]),
+            ["/", *list_parameterless_urls(demo_app)],
+            check_response,
+            alike_pages=1,
         )
     assert len(checked) > 4
     assert not untranslated, "\n".join(f"{location}: {text}" for text, location in untranslated.items())
 
 
-def test_no_error_page_shows_untranslated_text(app: Flask, corpus: Corpus, personas) -> None:
+def test_no_error_page_shows_untranslated_text(demo_app: Flask, corpus: Corpus, personas) -> None:
     untranslated: dict[str, str] = {}
     with mark_translations():
         for name in ("anonymous", "staff", "member"):
-            client = sign_in(app, select_personas(personas, name)[0])
+            client = sign_in(demo_app, select_personas(personas, name)[0])
             responses = [
                 client.get("/nothing-here"),
                 client.get("/healthz/none"),
@@ -87,17 +90,17 @@ def test_no_error_page_shows_untranslated_text(app: Flask, corpus: Corpus, perso
     assert not untranslated, "\n".join(f"{where}: {text}" for text, where in untranslated.items())
 
 
-def test_no_email_contains_untranslated_text(installation: Installation, corpus: Corpus) -> None:
+def test_no_email_contains_untranslated_text(demo: Installation, corpus: Corpus) -> None:
     untranslated: dict[str, str] = {}
     table = sa.table("message", sa.column("template"), sa.column("context"), sa.column("language"))
-    with installation.database.read.connect() as connection:
+    with demo.database.read.connect() as connection:
         rows = connection.execute(sa.select(sa.text("template, context")).select_from(table)).all()
     assert len({row.template for row in rows}) >= 4
     with mark_translations():
         for template, context in rows:
             values = json.loads(context) if isinstance(context, str) else context
             values = {"path": "/invitation/x", **values}
-            subject, text = render_email(template, "ja", values, installation.mailer)
+            subject, text = render_email(template, "ja", values, demo.mailer)
             for rest in find_untranslated_text(f"{subject}\n{text}", corpus):
                 untranslated.setdefault(rest, template)
     assert not untranslated, "\n".join(f"{where}: {text}" for text, where in untranslated.items())

@@ -10,10 +10,7 @@ from alembic.autogenerate import compare_metadata
 from alembic.runtime.migration import MigrationContext
 
 from portal import db
-from tests.conftest import postgres_cluster
-from tests.support.application.migrations import VERSIONS, empty_database
-
-__all__ = ["empty_database", "postgres_cluster"]
+from tests.support.application.migrations import VERSIONS
 
 
 def test_migrations_are_numbered_without_gaps():

@@ -12,9 +12,9 @@ from portal.core.actor import system_actor
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.members.registry.service import find_association
 from portal.members.seats.service import load_seat
-from tests.application.conftest import Persona, sign_in
-from tests.application.crawl import CrawlResult, crawl, list_parameterless_urls
+from tests.application.demo_site import Persona, sign_in
 from tests.support.application.personas import CRAWL_PERSONAS
+from tests.support.crawl import CrawlResult, crawl, list_parameterless_urls
 
 MAX_INTRO_LENGTH = 280
 SENTENCE_ENDINGS = tuple(".?!。？！")
@@ -60,11 +60,11 @@ def test_pages_have_valid_intro_and_name_the_users_organisation(crawl_as, person
 
 
 @pytest.mark.integration
-def test_japanese_pages_have_valid_intro_and_name_the_users_organisation(app: Flask, personas) -> None:
-    client = sign_in(app, personas["member"])
+def test_japanese_pages_have_valid_intro_and_name_the_users_organisation(demo_app: Flask, personas) -> None:
+    client = sign_in(demo_app, personas["member"])
     with client.session_transaction() as cookie:
         cookie["language"] = "ja"
-    result = crawl(client, ["/", *list_parameterless_urls(app)], alike_pages=1)
+    result = crawl(client, ["/", *list_parameterless_urls(demo_app)], alike_pages=1)
     assert find_header_problems(result, personas["member"]) == {}
 
 

@@ -23,8 +23,8 @@ def test_primary_action_check_ignores_secondary_and_collapsed_buttons() -> None:
 
 @pytest.mark.integration
 @pytest.mark.parametrize("name", CRAWL_PERSONAS)
-def test_pages_have_at_most_one_primary_action(app: Flask, crawl_as, name: str) -> None:
-    routes = app.url_map.bind("localhost")
+def test_pages_have_at_most_one_primary_action(demo_app: Flask, crawl_as, name: str) -> None:
+    routes = demo_app.url_map.bind("localhost")
     offenders = {
         routes.match(url.partition("?")[0])[0]: labels
         for url, response in crawl_as(name).answers.items()

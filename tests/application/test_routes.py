@@ -10,14 +10,14 @@ from werkzeug.routing import Rule
 from portal.core.permissions import POLICY, Permission
 from portal.db import Base
 from portal.web.access import PUBLIC, get_endpoint_access
-from tests.application.conftest import Installation, sign_in
-from tests.application.crawl import list_parameterless_urls
+from tests.application.demo_site import Installation, sign_in
 from tests.support.application.personas import CRAWL_PERSONAS, select_personas
+from tests.support.crawl import list_parameterless_urls
 
 pytestmark = pytest.mark.integration
 
 PERSONAS = ("anonymous", "staff", "member", "other")
-SINGLE_STATE = pytest.mark.parametrize("installation", ["after the letter"], indirect=True)
+SINGLE_STATE = pytest.mark.parametrize("demo", ["after the letter"], indirect=True)
 """For tests that do not depend on the campaign's progress."""
 SECURITY_HEADERS = {
     "Content-Security-Policy": "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; font-src 'self'; "
@@ -39,10 +39,12 @@ def list_page_routes(app: Flask) -> list[Rule]:
 
 
 @pytest.mark.asvs("8.2.1")
-def test_every_route_declares_a_permission_or_is_public(app: Flask) -> None:
-    with app.app_context():
-        undeclared = [rule.rule for rule in list_routes(app) if get_endpoint_access(rule.endpoint) is None]
-        access = {get_endpoint_access(rule.endpoint) for rule in list_routes(app)} - {PUBLIC, None}
+def test_every_route_declares_a_permission_or_is_public(demo_app: Flask) -> None:
+    with demo_app.app_context():
+        undeclared = [
+            rule.rule for rule in list_routes(demo_app) if get_endpoint_access(rule.endpoint) is None
+        ]
+        access = {get_endpoint_access(rule.endpoint) for rule in list_routes(demo_app)} - {PUBLIC, None}
     assert undeclared == []
     assert all(isinstance(permission, Permission) and permission in POLICY for permission in access)
 
@@ -54,9 +56,9 @@ def test_every_permission_has_a_policy_entry_with_roles() -> None:
         assert POLICY[permission].roles
 
 
-def test_page_routes_use_only_get_and_post(app: Flask) -> None:
+def test_page_routes_use_only_get_and_post(demo_app: Flask) -> None:
     """HTML forms and the CSRF protection support no other methods."""
-    for rule in list_page_routes(app):
+    for rule in list_page_routes(demo_app):
         assert set(rule.methods or ()) <= {"GET", "HEAD", "OPTIONS", "POST"}, rule.rule
 
 
@@ -64,19 +66,21 @@ CSRF_EXEMPT = {"policy_reports"}
 """Endpoints for automatic requests that do nothing on a user's behalf."""
 
 
-def test_only_api_and_csp_reports_are_exempt_from_csrf_protection(app: Flask) -> None:
-    exempt = app.extensions["csrf"]._exempt_views
-    views = (app.view_functions[endpoint] for endpoint in CSRF_EXEMPT)
+def test_only_api_and_csp_reports_are_exempt_from_csrf_protection(demo_app: Flask) -> None:
+    exempt = demo_app.extensions["csrf"]._exempt_views
+    views = (demo_app.view_functions[endpoint] for endpoint in CSRF_EXEMPT)
     assert exempt == {f"{view.__module__}.{view.__name__}" for view in views}
-    assert app.extensions["csrf"]._exempt_blueprints == {app.blueprints["v1"]}
+    assert demo_app.extensions["csrf"]._exempt_blueprints == {demo_app.blueprints["v1"]}
 
 
 @pytest.mark.parametrize("method", ["POST"])
 @pytest.mark.asvs("3.5.1")
-def test_post_without_csrf_token_is_rejected_on_every_page_route(app: Flask, personas, method: str) -> None:
-    with app.app_context():
-        client = sign_in(app, next(iter(select_personas(personas, "staff"))))
-        for rule in list_page_routes(app):
+def test_post_without_csrf_token_is_rejected_on_every_page_route(
+    demo_app: Flask, personas, method: str
+) -> None:
+    with demo_app.app_context():
+        client = sign_in(demo_app, next(iter(select_personas(personas, "staff"))))
+        for rule in list_page_routes(demo_app):
             if method in (rule.methods or ()) and rule.endpoint not in CSRF_EXEMPT:
                 path = re.sub(r"<[^>]+>", "0" * 32, re.sub(r"<int:[^>]+>", "1", rule.rule))
                 response = client.open(path, method=method, data={})
@@ -85,8 +89,8 @@ def test_post_without_csrf_token_is_rejected_on_every_page_route(app: Flask, per
 
 
 @pytest.mark.parametrize("name", CRAWL_PERSONAS)
-def test_every_parameterless_url_returns_an_expected_status(app: Flask, crawl_as, name: str) -> None:
-    for url in list_parameterless_urls(app):
+def test_every_parameterless_url_returns_an_expected_status(demo_app: Flask, crawl_as, name: str) -> None:
+    for url in list_parameterless_urls(demo_app):
         status = crawl_as(name).answers[url].status_code
         expected = {200, 401, 404} if url.startswith("/api/v1/") else {200, 303, 403, 404}
         assert status in expected, f"{name} {url} → {status}"
@@ -106,8 +110,8 @@ def test_no_link_shown_to_a_user_returns_an_error(crawl_as, name: str) -> None:
 
 
 @pytest.mark.parametrize("url", ["/static/img/mark.svg", "/static/vendor/VENDOR.toml"])
-def test_static_files_have_security_headers(app: Flask, url: str) -> None:
-    response = app.test_client().get(url)
+def test_static_files_have_security_headers(demo_app: Flask, url: str) -> None:
+    response = demo_app.test_client().get(url)
     assert response.status_code == 200
     assert {name: response.headers.get(name) for name in SECURITY_HEADERS} == SECURITY_HEADERS
 
@@ -115,10 +119,10 @@ def test_static_files_have_security_headers(app: Flask, url: str) -> None:
 @SINGLE_STATE
 @pytest.mark.parametrize("name", PERSONAS)
 @pytest.mark.asvs("3.4.3", "3.4.4", "3.4.5", "3.4.6")
-def test_every_response_has_security_and_cache_headers(app: Flask, personas, name: str) -> None:
-    client = sign_in(app, select_personas(personas, name)[0])
+def test_every_response_has_security_and_cache_headers(demo_app: Flask, personas, name: str) -> None:
+    client = sign_in(demo_app, select_personas(personas, name)[0])
     urls = [
-        *list_parameterless_urls(app),
+        *list_parameterless_urls(demo_app),
         "/nothing-here",
         "/static/nothing-here",
         "/log/proof/99999999",
@@ -132,8 +136,8 @@ def test_every_response_has_security_and_cache_headers(app: Flask, personas, nam
         assert "Server" not in response.headers
 
 
-def test_session_cookie_is_httponly_and_samesite_lax(app: Flask) -> None:
-    client = app.test_client()
+def test_session_cookie_is_httponly_and_samesite_lax(demo_app: Flask) -> None:
+    client = demo_app.test_client()
     client.get("/sign-in")
     cookie = client.get_cookie("rensho")
     assert cookie is not None
@@ -172,15 +176,15 @@ def list_single_id_routes(app: Flask) -> list[tuple[Rule, str]]:
 
 @pytest.mark.parametrize(("visitor", "owner"), [("other", "member"), ("member", "other")])
 def test_another_members_resource_returns_404_like_an_unknown_id(
-    app: Flask, installation: Installation, personas, visitor: str, owner: str
+    demo_app: Flask, demo: Installation, personas, visitor: str, owner: str
 ) -> None:
     """The response must not reveal that the resource exists, whatever the user's role."""
-    client = sign_in(app, personas[visitor])
+    client = sign_in(demo_app, personas[visitor])
     checked = 0
-    for rule, table in list_single_id_routes(app):
+    for rule, table in list_single_id_routes(demo_app):
         if "GET" not in (rule.methods or ()):
             continue
-        for row_id in list_member_row_ids(installation, table, personas[owner].member_id):
+        for row_id in list_member_row_ids(demo, table, personas[owner].member_id):
             path = re.sub(r"<[^>]+>", row_id, rule.rule)
             response = client.get(path)
             assert response.status_code == 404, f"{path} → {response.status_code}"
@@ -191,9 +195,9 @@ def test_another_members_resource_returns_404_like_an_unknown_id(
 
 
 @SINGLE_STATE
-def test_malformed_url_parameters_cause_no_server_error(app: Flask, personas) -> None:
-    client, unexpected = sign_in(app, select_personas(personas, "staff")[0]), []
-    for rule in list_routes(app):
+def test_malformed_url_parameters_cause_no_server_error(demo_app: Flask, personas) -> None:
+    client, unexpected = sign_in(demo_app, select_personas(personas, "staff")[0]), []
+    for rule in list_routes(demo_app):
         if "GET" in (rule.methods or ()) and rule.arguments:
             for value in ("0", "x" * 300, "%00", "..%2f..", "9" * 30, "𠮷"):
                 path = re.sub(r"<[^>]+>", value, rule.rule)

@@ -15,7 +15,7 @@ from babel.messages.mofile import write_mo
 from babel.messages.pofile import read_po, write_po
 
 from portal.config.settings import ROOT
-from tests.application.html_checks import page
+from tests.support.html_checks import page
 from tools import translations
 
 pytestmark = pytest.mark.integration

@@ -18,11 +18,11 @@ from portal.letters.issuance import service as issuance
 from portal.signoffs.models import Visibility
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import WorkKind, WorkRow
-from tests.identity.pages import small_app
-from tests.signoffs.scenario import CONSENTS, build_scenario, start_of_minute
+from tests.support.app import create_test_app
 from tests.support.application.file_content import read_content
 from tests.support.audit import inventory, readers
 from tests.support.audit.contents import read_emails
+from tests.support.scenario import CONSENTS, build_scenario, start_of_minute
 from tests.support.scenarios.works_lists import submit
 from tests.support.sessions import client_for
 from tests.support.tiers import SOAK
@@ -118,7 +118,7 @@ def test_competitor_and_public_receive_the_same_whatever_a_withheld_list_holds(t
         db.set_database(database)
         try:
             scenario = build_scenario(officers=1, at=start)
-            received = run_case(small_app(tmp_path / name), scenario, withheld_list)
+            received = run_case(create_test_app(tmp_path / name), scenario, withheld_list)
             runs.append([(mask(source), mask(text)) for source, text in received])
         finally:
             db.set_database(None)

@@ -37,10 +37,10 @@ from portal.members.setup.settings import get_time_zone
 from portal.sending.drafts import save_signers
 from portal.sending.signers import Signer
 from portal.web.access import PUBLIC, get_endpoint_access
-from tests.application.small_app import client_of, small_app
 from tests.application.unsearched_routes import UNSEARCHED
-from tests.drafting.docx.word_editor import WordSimulator
+from tests.support.app import client_of
 from tests.support.disclosure import Campaign
+from tests.support.drafting.word_editor import WordSimulator
 from tests.support.pdf_files import make_pdf
 
 NAME = "Company 1, Inc."
@@ -285,9 +285,8 @@ def _read_errors(response):
 
 
 @pytest.fixture
-def stage(tmp_path, database):
-    with small_app(tmp_path, database) as app:
-        yield Stage(app)
+def stage(app):
+    return Stage(app)
 
 
 @pytest.mark.variation

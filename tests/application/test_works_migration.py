@@ -9,14 +9,12 @@ import sqlalchemy as sa
 from portal import db
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import CoOwner, WorkRow
-from tests.application.rows import insert
-from tests.conftest import postgres_cluster
-from tests.support.application.migrations import VERSIONS, empty_database
-from tests.works.sample_lists import make_works_scenario
+from tests.support.application.migrations import VERSIONS
+from tests.support.rows import insert
+from tests.support.works.sample_lists import make_works_scenario
 
 pytestmark = pytest.mark.both_databases
 
-__all__ = ["empty_database", "postgres_cluster"]
 
 FULL = WorkRow(
     "霧",

@@ -6,12 +6,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.audit import models
-
-TABLES = [
-    getattr(models, name).__table__
-    for name in ("LogEntry", "LogNode", "LogHead", "LogCheckpoint", "LogAttestation", "LogHold")
-]
+from tests.audit.tables import TABLES
 
 
 @pytest.fixture(scope="session")

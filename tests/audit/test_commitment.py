@@ -16,7 +16,7 @@ from portal.audit.public_log import get_public_entry, list_public_entries
 from portal.core.actor import system_actor
 from portal.core.errors import Forbidden
 from portal.core.permissions import Role
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 from tests.support.log.entries import forge
 
 AT = datetime(2026, 11, 21, 3, 4, 5, 678901, UTC)

@@ -5,7 +5,7 @@ import pytest
 from portal import db
 from portal.audit import log
 from portal.audit.keys import load_or_make_signer
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 from tests.support.log.writing import write
 
 pytestmark = pytest.mark.variation

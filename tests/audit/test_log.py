@@ -18,8 +18,8 @@ from portal.audit.signed_note import NoteError, TlogProof, verify_checkpoint
 from portal.core.actor import system_actor
 from portal.core.errors import Forbidden
 from portal.core.permissions import Role
-from tests.audit.conftest import TABLES
-from tests.conftest import make_actor
+from tests.audit.tables import TABLES
+from tests.support.actors import make_actor
 from tests.support.log.entries import ACTOR, AT, add, check, forge, proof, sign
 
 pytestmark = pytest.mark.both_databases

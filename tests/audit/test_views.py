@@ -16,7 +16,7 @@ from portal.audit.signed_note import Checkpoint, TlogProof, verify_checkpoint
 from portal.core.actor import system_actor
 from portal.core.errors import NotFound
 from portal.web import responses
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 from tests.support.log.writing import write
 
 ENTRIES = 600

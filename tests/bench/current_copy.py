@@ -8,9 +8,9 @@ from portal import db
 from portal.letters import service as letters
 from tests.bench.measurement import Attempts, Row, time_call, time_interleaved
 from tests.faults.coalition import open_portal
-from tests.letters.register.issued import issue_open_vote
-from tests.signoffs.requests.helpers import open_vote
-from tests.signoffs.scenario import build_scenario, start_of_minute
+from tests.support.letters.issued import issue_open_vote
+from tests.support.scenario import build_scenario, start_of_minute
+from tests.support.signoffs.requests import open_vote
 
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Row]:

@@ -18,10 +18,10 @@ from portal.config.settings import ROOT
 from portal.drafting.imports.reader import import_file
 from portal.drafting.service import LetterView
 from portal.signoffs.requests.service import request_signature
+from tests.bench.issuer import Issuer, open_issuer
 from tests.bench.measurement import Attempts, Goal, Row, time_call
 from tests.bench.release import compile_sources
 from tests.faults.coalition import acting
-from tests.support.scenarios.issuer import Issuer, open_issuer
 from tests.support.scenarios.link_signer import EMAIL, Signer
 
 WORDS = "our members ask the ministry to review harbour fees and publish its evidence before any increase"

@@ -32,7 +32,7 @@ from tests.bench import letters_subprocess
 from tests.bench.measurement import Attempts, Goal, Row, time_interleaved
 from tests.bench.release import MAX_RATIO, RELEASE_LAYOUT
 from tests.letters.specimens import make_specimen_members
-from tests.lib.pdf.examples import make_projection, make_schedule_csv
+from tests.support.pdf.examples import make_projection, make_schedule_csv
 
 MEMBERS = make_specimen_members(36)
 

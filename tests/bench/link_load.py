@@ -27,11 +27,12 @@ from portal.sending import service as sending
 from portal.sending.drafts import create_letter
 from portal.sending.signers import Signer
 from portal.signoffs.rounds.closing import close_round_if_due
-from tests.faults.clients import Browser, hidden_fields
+from tests.faults.clients import Browser
 from tests.faults.coalition import Coalition, acting, build_coalition, open_node_app
 from tests.faults.signing import use_standard_assurance
 from tests.faults.workload import AcknowledgedWork, SimulatedUsers, audit_work, mail_server
 from tests.support.arguments import sending_arguments
+from tests.support.html_checks import hidden_fields
 
 LETTER = "# Harbour fees\n\nDear Minister,\n\nPlease keep the fees as they are.\n\nYours sincerely,"
 NODES = ("web1", "web2", "worker1")

@@ -11,10 +11,10 @@ from portal.config.settings import ROOT
 from tests.bench import link_load
 from tests.bench.measurement import Attempts, Goal, Row
 from tests.bench.release import compile_sources
-from tests.cli.runner import build_environment
 from tests.faults.coalition import build_coalition, open_portal
 from tests.faults.signing import use_standard_assurance
 from tests.faults.workload import mail_server
+from tests.support.cli.runner import build_environment
 from tests.support.servers import running_portal
 
 

@@ -27,12 +27,12 @@ from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.seal.signer import seal_pdf
 from portal.letters.verification import service as verification
 from portal.letters.verification.signature import PinnedCertificate, find_signatures, verify_signature
-from tests.application.rows import insert
-from tests.application.small_app import submit
 from tests.bench.letters import ROOT, example, pages_in
 from tests.bench.measurement import Attempts, Row, time_interleaved
-from tests.letters.seal_examples import render_stub_pdf
+from tests.support.app import submit
 from tests.support.letters.hostile_files import MEASURE, deep
+from tests.support.letters.seal_examples import render_stub_pdf
+from tests.support.rows import insert
 
 WORKS = (850, 82_700)
 """Numbers of works that give letters of about 30 and 2,000 pages."""

@@ -16,10 +16,10 @@ from portal.signoffs.tally import get_verdict
 from tests.bench.association import PAGES, Size, count_page_queries, open_installation
 from tests.bench.link_load import _send_letter, read_defaults
 from tests.bench.query_counter import QueryCounts, count_queries
-from tests.faults.clients import hidden_fields
 from tests.faults.coalition import acting, build_coalition
-from tests.signoffs.requests.helpers import anonymous_actor, latest_token, read_secret
+from tests.support.html_checks import hidden_fields
 from tests.support.sessions import restore_step_up
+from tests.support.signoffs.requests import anonymous_actor, latest_token, read_secret
 
 FEW, MANY = Size(52, 700), Size(80, 1_000)
 """Both fill a page of fifty members, and one of fifty works."""

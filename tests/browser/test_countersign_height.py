@@ -9,8 +9,7 @@ import pytest
 from playwright.sync_api import Browser, expect
 from werkzeug.serving import make_server
 
-from tests.identity.pages import small_app
-from tests.signoffs.scenario import CONSENTS, build_scenario, start_of_minute
+from tests.support.scenario import CONSENTS, build_scenario, start_of_minute
 from tests.support.scenarios.voting_site import Site
 from tests.support.scenarios.works_lists import OLD, submit
 from tests.support.sessions import restore_step_up
@@ -21,8 +20,7 @@ PHONE = {"width": 390, "height": 844}
 
 
 @pytest.fixture
-def site(tmp_path, sqlite_database) -> Site:
-    app = small_app(tmp_path / "data")
+def site(app, sqlite_database) -> Site:
     scenario = build_scenario(36, at=start_of_minute())
     scenario.submissions.clear()
     for index in range(36):

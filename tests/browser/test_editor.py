@@ -13,17 +13,15 @@ from portal.drafting.forms.recipient import format_boxes
 from portal.drafting.imports import reader
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.web.installation import current_files
-from tests.drafting.docx.word_editor import WordSimulator
 from tests.journeys.people import place_cursor
-from tests.signoffs.scenario import build_scenario
+from tests.support.drafting.word_editor import WordSimulator
 from tests.support.pdf_files import make_pdf
+from tests.support.scenario import build_scenario
 from tests.support.scenarios.finished_pdf import upload_pdf
 from tests.support.scenarios.shared_draft import SharedDraft
-from tests.support.sending import fixtures
 
 pytestmark = pytest.mark.browser
 
-app = fixtures.app  # the fixture
 
 PAUSE_MS = 2500
 

@@ -6,9 +6,7 @@ states, and the tests examine the results. New pages are found automatically. A 
 reach fails the first test.
 """
 
-from tests.support.browser.every_page import EveryPage, pytestmark
-
-__all__ = ["pytestmark"]
+from tests.browser.every_page import EveryPage
 
 
 class TestEveryPageInEnglish(EveryPage):

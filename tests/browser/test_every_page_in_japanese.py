@@ -1,8 +1,6 @@
 """Every page in Japanese: the tests of ``test_every_page.py``, in a process of their own."""
 
-from tests.support.browser.every_page import EveryPage, pytestmark
-
-__all__ = ["pytestmark"]
+from tests.browser.every_page import EveryPage
 
 
 class TestEveryPageInJapanese(EveryPage):

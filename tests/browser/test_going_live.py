@@ -9,7 +9,7 @@ from playwright.sync_api import Browser, Page
 
 from portal.identity.mfa import totp
 from tests.browser import pages
-from tests.ops.settings.fakes import PASSPHRASE, make_certificate_file, running_mail_server
+from tests.support.ops.fakes import PASSPHRASE, make_certificate_file, running_mail_server
 from tests.support.servers import running_portal
 
 pytestmark = pytest.mark.browser

@@ -6,9 +6,9 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.browser.checks import PageChecks
+from tests.browser.sample_pages import SAMPLE
 from tests.browser.site import Site, site
 from tests.browser.walk import WalkResult, open_walker
-from tests.support.browser.sample_pages import SAMPLE
 from tests.support.covered_controls import find_covered_controls
 
 pytestmark = pytest.mark.browser

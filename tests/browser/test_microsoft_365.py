@@ -11,9 +11,9 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from tests.journeys.counting import MAIL_TIMEOUT, CountingUser
+from tests.journeys.journey import PASSWORD, Journey
 from tests.support.audit.wishes import Wishes
 from tests.support.microsoft import Mail, MicrosoftMock
-from tests.support.scenarios.browser_journey import PASSWORD, Journey
 from tests.support.servers import running_portal
 
 pytestmark = pytest.mark.browser

@@ -7,20 +7,18 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 from werkzeug.serving import make_server
 
-from tests.drafting.letters import WITH_ONE_DOUBT
-from tests.support.sending import fixtures, review_page
+from tests.support.drafting.letters import WITH_ONE_DOUBT
 
 pytestmark = pytest.mark.browser
 
-app, office, site = fixtures.app, fixtures.office, review_page.site  # the fixtures
 
 CONTROLS = "main :is(a, button, input, select, summary, textarea):visible"
 
 
 @pytest.fixture
-def page(browser: Browser, site, office) -> Iterator[Page]:
-    cookies = site.client(office.staff).get("/letters/new").request.cookies
-    server = make_server("127.0.0.1", 0, site.app, threaded=True)
+def page(browser: Browser, office_site, office) -> Iterator[Page]:
+    cookies = office_site.client(office.staff).get("/letters/new").request.cookies
+    server = make_server("127.0.0.1", 0, office_site.app, threaded=True)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     url = f"http://localhost:{server.server_port}"
     with browser.new_context(java_script_enabled=False, reduced_motion="reduce") as context:

@@ -12,9 +12,9 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from tests.browser import pages
+from tests.browser.sample_pages import SAMPLE
 from tests.browser.site import Site, site
 from tests.browser.walk import SOAK
-from tests.support.browser.sample_pages import SAMPLE
 
 pytestmark = [pytest.mark.soak, pytest.mark.browser]
 

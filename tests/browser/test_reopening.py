@@ -8,13 +8,10 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 from werkzeug.serving import make_server
 
-from tests.signoffs.scenario import build_scenario, start_of_minute
+from tests.support.scenario import build_scenario, start_of_minute
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending import fixtures
 
 pytestmark = pytest.mark.browser
-
-app = fixtures.app  # the fixture
 
 
 @pytest.fixture

@@ -7,19 +7,17 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 from werkzeug.serving import make_server
 
-from tests.support.sending import fixtures, review_page
+from tests.support.sending import review_page
 
 pytestmark = pytest.mark.browser
 
-app, office, site = fixtures.app, fixtures.office, review_page.site  # the fixtures
-
 
 @pytest.fixture
-def page(browser: Browser, site, office) -> Iterator[Page]:
-    review_page.open_review(site)
+def page(browser: Browser, office_site, office) -> Iterator[Page]:
+    review_page.open_review(office_site)
     path = f"/drafts/{office.letter.id}/review"
-    cookies = site.client(office.staff).get(path).request.cookies
-    server = make_server("127.0.0.1", 0, site.app, threaded=True)
+    cookies = office_site.client(office.staff).get(path).request.cookies
+    server = make_server("127.0.0.1", 0, office_site.app, threaded=True)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     url = f"http://localhost:{server.server_port}"
     with browser.new_context(reduced_motion="reduce") as context:

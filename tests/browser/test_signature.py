@@ -11,12 +11,8 @@ from portal import db
 from portal.rehearsal.scenario import load_signature
 from portal.signoffs.countersigning import signatures
 from tests.browser import pages
-from tests.signoffs import conftest
-from tests.support.scenarios import voting_site
 
 pytestmark = pytest.mark.browser
-
-make_scenario, site = conftest.make_scenario, voting_site.site  # the fixtures
 
 
 @pytest.fixture

@@ -8,14 +8,11 @@ from playwright.sync_api import Browser, Locator, Page, expect
 from werkzeug.serving import make_server
 
 from tests.browser import pages
-from tests.signoffs import conftest
 from tests.support.covered_controls import find_covered_controls
-from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import read_secrets, request_signer
 
 pytestmark = pytest.mark.browser
 
-make_scenario, site, round_id = conftest.make_scenario, voting_site.site, link_signer.round_id  # the fixtures
 PHONE = {"width": 390, "height": 844}
 
 

@@ -21,10 +21,10 @@ from flask import Flask
 from playwright.sync_api import Browser, CDPSession, Page, Request, Response
 from werkzeug.exceptions import HTTPException
 
-from tests.application.crawl import MAX_SIMILAR_PAGES, SimilarUrlFilter, list_parameterless_urls
 from tests.browser import pages
 from tests.browser.pages import Violation
 from tests.browser.site import Site, Visitor
+from tests.support.crawl import MAX_SIMILAR_PAGES, SimilarUrlFilter, list_parameterless_urls
 from tests.support.tiers import SOAK
 
 _SIZES = tuple(pages.SIZES) if SOAK else ("320 px", "text at 200 %")

@@ -6,14 +6,14 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.letter.address_blocks import list_block_lines
-from tests.application.small_app import client_of
-from tests.signoffs.scenario import build_scenario
 from tests.support.address_blocks import ADDRESSEE, BLOCKS
+from tests.support.app import client_of
+from tests.support.scenario import build_scenario
 from tests.support.scenarios.corrections import change_recipient
 
 
 @pytest.fixture
-def scenario(app):
+def addressed(app):
     scenario = build_scenario(1)
     change_recipient(scenario.staff, scenario.campaign_id, **ADDRESSEE)
     return scenario
@@ -24,11 +24,11 @@ def read_fields(page):
     return dict(form.form_values())
 
 
-def test_settings_show_a_replaced_block_before_saving_it(app, scenario):
+def test_settings_show_a_replaced_block_before_saving_it(app, addressed):
     def load_blocks():
-        return db.fetch(campaigns.load_campaign, scenario.campaign_id).addressee["blocks"]
+        return db.fetch(campaigns.load_campaign, addressed.campaign_id).addressee["blocks"]
 
-    staff, path = client_of(app, scenario.staff), f"/campaigns/{scenario.campaign_id}/edit"
+    staff, path = client_of(app, addressed.staff), f"/campaigns/{addressed.campaign_id}/edit"
     assert staff.post(path, data=read_fields(staff.get(path)) | {"title_en": "Fees"}).status_code == 303
     page = staff.get(path)
     for office in ("総務部", "法務部"):  # A further change is shown again.
@@ -40,9 +40,9 @@ def test_settings_show_a_replaced_block_before_saving_it(app, scenario):
     assert load_blocks()["ja"]["lines"][:2] == ["港湾局", "法務部 御中"]
 
 
-def test_signer_sees_each_languages_block_and_copies(app, scenario):
-    view = scenario.open()
-    signer = client_of(app, scenario.signatories[scenario.member_ids[0]])
+def test_signer_sees_each_languages_block_and_copies(app, addressed):
+    view = addressed.open()
+    signer = client_of(app, addressed.signatories[addressed.member_ids[0]])
     page = signer.get(f"/rounds/{view.id}", follow_redirects=True).text
     for code, name in (("en", "English"), ("ja", "Japanese")):
         for lines in (list_block_lines(ADDRESSEE, code), BLOCKS[code]["cc"]):

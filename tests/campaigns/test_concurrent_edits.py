@@ -7,7 +7,7 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.forms import format_addressee
-from tests.signoffs.scenario import build_scenario
+from tests.support.scenario import build_scenario
 from tests.support.scenarios.shared_draft import SharedDraft, read_form
 
 

@@ -10,7 +10,6 @@ from portal.core.actor import system_actor
 from portal.core.errors import Conflict, ValidationError
 from portal.drafting.imports.service import copy_letter
 from portal.sending.copies import copy_with_settings
-from tests.application.small_app import small_app
 from tests.support.disclosure import HIDDEN, Campaign
 
 NAME, TITLE = "Company 1, Inc.", "Harbour Lights"
@@ -18,12 +17,11 @@ TEXT = f"{NAME} made “{TITLE}”."
 
 
 @pytest.fixture
-def case(tmp_path, database):
-    with small_app(tmp_path, database) as app:
-        case = Campaign(app)
-        case.list_works(1, TITLE)
-        case.vote()
-        yield case
+def case(app):
+    case = Campaign(app)
+    case.list_works(1, TITLE)
+    case.vote()
+    return case
 
 
 def move_to_copy(case):

@@ -14,9 +14,9 @@ from portal.members.models import Member
 from portal.people import member_merge
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.works.lists.service import delete_row, get_works_list, reopen_list
-from tests.identity.pages import small_app
-from tests.signoffs.scenario import CONSENTS
+from tests.support.app import create_test_app
 from tests.support.disclosure import HIDDEN, Campaign
+from tests.support.scenario import CONSENTS
 from tests.support.scenarios.offline_answers import MemoryFileStore, add_user, confirm, record_answer
 from tests.support.scenarios.renames import rename_company
 
@@ -26,7 +26,7 @@ TEXT = f"{NAME} owns “{TITLE}”, and Company 2, Inc. does not."
 
 @pytest.fixture
 def case(tmp_path, database):
-    case = Campaign(small_app(tmp_path / "data"))
+    case = Campaign(create_test_app(tmp_path / "data"))
     case.list_works(1, TITLE)
     return case
 

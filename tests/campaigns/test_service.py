@@ -39,11 +39,6 @@ def actors(database) -> Actors:
     return create_actors()
 
 
-@pytest.fixture
-def scenario(database) -> Actors:
-    return create_actors()
-
-
 def create(actors, **changes):
     return db.run(campaigns.create_campaign, actors.staff, **{**CAMPAIGN_FIELDS, **changes})
 
@@ -113,17 +108,16 @@ def test_invited_members_join_decline_and_leave_and_each_step_is_logged(actors):
 
 
 @pytest.mark.both_databases
-def test_invited_users_get_one_email_even_if_invited_twice(scenario):
-    campaign = create(scenario)
-    invite(scenario, campaign, scenario.member)
-    invite(scenario, campaign, scenario.member, scenario.other_member)
+def test_invited_users_get_one_email_even_if_invited_twice(actors):
+    campaign = create(actors)
+    invite(actors, campaign, actors.member)
+    invite(actors, campaign, actors.member, actors.other_member)
     messages = db.read(
         lambda s, _a: s.execute(sa.text("SELECT recipient, template FROM message ORDER BY recipient")).all(),
-        scenario.staff,
+        actors.staff,
     )
     assert sorted(messages) == sorted(
-        (f"{a.person_id}@member.example", "campaigns/invited")
-        for a in (scenario.member, scenario.other_member)
+        (f"{a.person_id}@member.example", "campaigns/invited") for a in (actors.member, actors.other_member)
     )
 
 
@@ -138,14 +132,14 @@ def test_invited_users_get_one_email_even_if_invited_twice(scenario):
         {"order_rule": "by_size"},
     ],
 )
-def test_campaign_with_invalid_title_addressee_or_order_rule_is_rejected(scenario, changes):
+def test_campaign_with_invalid_title_addressee_or_order_rule_is_rejected(actors, changes):
     with pytest.raises(ValidationError):
-        create(scenario, **changes)
-    campaign = create(scenario)
+        create(actors, **changes)
+    campaign = create(actors)
     with pytest.raises(ValidationError):
         db.run(
             campaigns.update_campaign,
-            scenario.staff,
+            actors.staff,
             campaign_id=campaign.id,
             **{**CAMPAIGN_FIELDS, **changes},
         )
@@ -207,28 +201,26 @@ def test_campaign_is_hidden_from_uninvited_members(actors):
 
 
 @pytest.mark.parametrize("roles", [{Role.viewer}, {Role.contributor}])
-def test_viewer_and_contributor_cannot_answer_campaign_invitation(scenario, roles):
-    campaign = create(scenario)
-    invite(scenario, campaign, scenario.member)
+def test_viewer_and_contributor_cannot_answer_campaign_invitation(actors, roles):
+    campaign = create(actors)
+    invite(actors, campaign, actors.member)
     with pytest.raises(Forbidden):
-        answer(scenario, campaign, replace(scenario.member, roles=frozenset(roles)))
+        answer(actors, campaign, replace(actors.member, roles=frozenset(roles)))
 
 
-def test_members_cannot_create_edit_advance_or_invite_to_campaigns(scenario):
-    campaign = create(scenario)
+def test_members_cannot_create_edit_advance_or_invite_to_campaigns(actors):
+    campaign = create(actors)
     for attempt in (
-        lambda: db.run(campaigns.create_campaign, scenario.member, **CAMPAIGN_FIELDS),
-        lambda: db.run(
-            campaigns.update_campaign, scenario.member, campaign_id=campaign.id, **CAMPAIGN_FIELDS
-        ),
-        lambda: db.run(campaigns.move_stage, scenario.member, campaign_id=campaign.id, stage=Stage.letter),
-        lambda: db.run(invite_members, scenario.member, campaign_id=campaign.id, member_ids=[]),
+        lambda: db.run(campaigns.create_campaign, actors.member, **CAMPAIGN_FIELDS),
+        lambda: db.run(campaigns.update_campaign, actors.member, campaign_id=campaign.id, **CAMPAIGN_FIELDS),
+        lambda: db.run(campaigns.move_stage, actors.member, campaign_id=campaign.id, stage=Stage.letter),
+        lambda: db.run(invite_members, actors.member, campaign_id=campaign.id, member_ids=[]),
     ):
         with pytest.raises(Forbidden):
             attempt()
 
 
-def test_unknown_member_cannot_be_invited(scenario):
-    campaign = create(scenario)
+def test_unknown_member_cannot_be_invited(actors):
+    campaign = create(actors)
     with pytest.raises(NotFound):
-        db.run(invite_members, scenario.staff, campaign_id=campaign.id, member_ids=[new_id()])
+        db.run(invite_members, actors.staff, campaign_id=campaign.id, member_ids=[new_id()])

@@ -12,10 +12,10 @@ from portal.campaigns.recipients import get_recipient_lists
 from portal.core.errors import Conflict, ValidationError
 from portal.signoffs.rounds.closing import cancel_round
 from portal.works.lists.service import open_list_for_editing
-from tests.application.small_app import client_with_new_seat, small_app, submit
 from tests.campaigns.own_letter import start_own_letter
-from tests.signoffs.scenario import build_scenario
+from tests.support.app import client_with_new_seat, submit
 from tests.support.campaigns.actors import create_actors
+from tests.support.scenario import build_scenario
 from tests.support.scenarios.voting_site import check_before_sending
 
 DETAILS = {"title": {"en": "Duty"}, "addressee": {"names": {"en": "Ministry"}}, "summary": {}}
@@ -59,24 +59,23 @@ def test_collects_works_setting_is_locked_by_started_list_or_open_vote(database)
 
 
 @pytest.mark.variation
-def test_settings_page_saves_recipients(tmp_path, sqlite_database):
-    with small_app(tmp_path, sqlite_database) as app:
-        actor = create_actors().staff
-        staff = client_with_new_seat(app, actor)
-        fields = {"title_en": "Duty", "addressee_ja": "経済産業省", "order_rule": "gojuon"}
+def test_settings_page_saves_recipients(app, sqlite_database):
+    actor = create_actors().staff
+    staff = client_with_new_seat(app, actor)
+    fields = {"title_en": "Duty", "addressee_ja": "経済産業省", "order_rule": "gojuon"}
 
-        values = campaigns_api.CampaignEntry(**DETAILS).values("gojuon")
-        campaign = db.run(service.create_campaign, actor, **values)
-        assert campaign.collects_works
+    values = campaigns_api.CampaignEntry(**DETAILS).values("gojuon")
+    campaign = db.run(service.create_campaign, actor, **values)
+    assert campaign.collects_works
 
-        def post(**extra):
-            assert submit(staff, f"/campaigns/{campaign.id}/edit", **fields, **extra).status_code == 303
-            return db.read(service.get_campaign, actor, campaign.id)
+    def post(**extra):
+        assert submit(staff, f"/campaigns/{campaign.id}/edit", **fields, **extra).status_code == 303
+        return db.read(service.get_campaign, actor, campaign.id)
 
-        campaign = post(recipients=" A \r\n\r\nB", cc="C")
-        assert not campaign.collects_works
-        assert get_recipient_lists(campaign.addressee) == {"recipients": ["A", "B"], "cc": ["C"]}
-        assert "cc" not in post(cc="").addressee
+    campaign = post(recipients=" A \r\n\r\nB", cc="C")
+    assert not campaign.collects_works
+    assert get_recipient_lists(campaign.addressee) == {"recipients": ["A", "B"], "cc": ["C"]}
+    assert "cc" not in post(cc="").addressee
 
 
 def test_unprintable_or_oversized_recipient_lists_are_rejected(sqlite_database):

@@ -2,10 +2,10 @@
 
 import pytest
 
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_of, client_with_new_seat, submit
+from tests.support.app import client_of, client_with_new_seat, submit
 from tests.support.association import create_association
 from tests.support.campaigns.actors import create_actors
+from tests.support.html_checks import page, text_of
 
 
 def get_page_text(response) -> str:

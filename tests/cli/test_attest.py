@@ -8,10 +8,11 @@ import pytest
 
 from portal import db
 from portal.audit.keys import load_or_make_signer
-from tests.application.small_app import small_app
 from tests.audit.witness import FakeWitness
-from tests.conftest import make_actor
 from tests.letters.authorities import FakeAuthorities
+from tests.support.actors import make_actor
+from tests.support.app import create_test_app
+from tests.support.databases import use_sqlite_copy
 from tests.support.log.writing import write
 
 
@@ -24,7 +25,8 @@ def attested(tmp_path, sqlite_template, monkeypatch):
     with FakeWitness(key.vkey) as witness, FakeAuthorities() as authorities:
         (tmp_path / "authority.pem").write_text(authorities.pem())
         attesters = {"witnesses": ((witness.vkey, witness.url),), "anchor_urls": (authorities.url + "tsa",)}
-        with small_app(tmp_path, sqlite_template, **attesters) as app:
+        with use_sqlite_copy(sqlite_template, tmp_path):
+            app = create_test_app(tmp_path, **attesters)
             db.run(write, make_actor(), count=3)
             yield app, witness
 

@@ -32,14 +32,14 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.rounds.closing import close_round
 from portal.worker import make_worker
-from tests.cli.runner import run_command
-from tests.conftest import make_actor
 from tests.rehearsal.files import rehearse, verify_offline, write_inputs
-from tests.support.cli.installation import close_database, use_installation
+from tests.support.actors import make_actor
+from tests.support.cli.installation import use_installation
+from tests.support.cli.runner import run_command
 from tests.support.issuing import issue_letter
 from tests.support.servers import ROOT, free_port, running_portal
 
-__all__ = ["close_database"]
+pytestmark = pytest.mark.usefixtures("close_database")
 
 NO_DATABASE_MESSAGE = "to set up or upgrade the database"
 

@@ -14,12 +14,10 @@ from portal.identity.sso import discovery
 from portal.identity.sso.presets import PRESETS
 from portal.members.registry.service import create_member
 from portal.members.registry.validation import member_row
-from tests.application.rows import insert
-from tests.identity.pages import small_app
-from tests.identity.sso.conftest import server
-from tests.identity.sso.mock_provider import ProviderFaults
+from tests.support.app import create_test_app
+from tests.support.rows import insert
+from tests.support.sso.mock_provider import ProviderFaults
 
-__all__ = ["server"]
 UNKNOWN_ID = "0" * 32
 
 
@@ -34,7 +32,7 @@ def run_oidc(database, tmp_path, monkeypatch):
         db, "is_schema_behind", lambda _database: False
     )  # The schema was created from the models.
     monkeypatch.setenv("LC_ALL", "C.UTF-8")
-    runner = small_app(tmp_path, base_url="http://localhost:8000").test_cli_runner()
+    runner = create_test_app(tmp_path, base_url="http://localhost:8000").test_cli_runner()
     row = member_row({"name_en": "Mizuki Music Inc.", "slug": "mizuki", "category": "music", "country": "JP"})
     db.run(create_member, system_now(), row=row)
 
@@ -147,13 +145,13 @@ def test_oidc_commands_fail_for_an_unknown_provider(run_oidc, command, id_) -> N
     assert run_oidc(command, id_)[0] == 1
 
 
-def test_oidc_test_command_passes_a_valid_provider_and_reports_faulty_ones(run_oidc, server) -> None:
+def test_oidc_test_command_passes_a_valid_provider_and_reports_faulty_ones(run_oidc, mock_provider) -> None:
     discovery._cache.clear()
-    server.faults = ProviderFaults()
-    id_ = add_provider(run_oidc, issuer=server.issuer)
+    mock_provider.faults = ProviderFaults()
+    id_ = add_provider(run_oidc, issuer=mock_provider.issuer)
     status, output = run_oidc("test", id_)
     assert (status, "found no problems" in output, "Only a real sign-in" in output) == (0, True, True)
-    server.faults = ProviderFaults(
+    mock_provider.faults = ProviderFaults(
         metadata=lambda metadata: {
             **metadata,
             "issuer": "https://evil.example",
@@ -164,7 +162,7 @@ def test_oidc_test_command_passes_a_valid_provider_and_reports_faulty_ones(run_o
     assert (status, len(output.splitlines())) == (1, 2)
     assert "https://evil.example" in output
     discovery._cache.clear()  # In real use, each command is a new process with an empty cache.
-    server.faults = ProviderFaults(jwks=lambda _keys: {"keys": []})
+    mock_provider.faults = ProviderFaults(jwks=lambda _keys: {"keys": []})
     assert run_oidc("test", id_)[0] == 1
     unreachable = add_provider(run_oidc, issuer="https://127.0.0.1:1/nobody")
     status, output = run_oidc("test", unreachable)
@@ -201,7 +199,7 @@ def test_disabling_an_oidc_provider_signs_out_and_emails_its_users(run_oidc) -> 
 
 @pytest.mark.variation
 def test_oidc_command_without_a_database_tells_the_operator_to_run_init(database, tmp_path) -> None:
-    result = small_app(tmp_path).test_cli_runner().invoke(args=["portal", "oidc", "list"])
+    result = create_test_app(tmp_path).test_cli_runner().invoke(args=["portal", "oidc", "list"])
     assert (result.exit_code, "rensho init" in result.output) == (2, True)
 
 

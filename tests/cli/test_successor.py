@@ -13,7 +13,7 @@ from portal.identity.people.service import create_person
 from portal.members.invitations.service import invite_administrator
 from portal.members.registry.service import set_association
 from portal.members.seats.service import add_seat, load_seat
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 from tests.support.audit.inventory import list_rows
 from tests.support.scenarios.http_journey import PASSWORD, User
 from tests.support.sessions import client_for

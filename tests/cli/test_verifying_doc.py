@@ -13,8 +13,8 @@ import pytest
 from pyhanko.pdf_utils.incremental_writer import IncrementalPdfFileWriter
 from pyhanko.sign import fields, signers
 
-from tests.lib.pdf.poppler import require_program
 from tests.rehearsal.files import rehearse, write_inputs
+from tests.support.pdf.poppler import require_program
 from tests.support.servers import ROOT
 
 pytestmark = pytest.mark.integration

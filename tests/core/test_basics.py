@@ -9,6 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from portal.config.settings import ROOT
 from portal.core.actor import StepUpProof, require_permission, step_up_binding, system_actor
 from portal.core.digest import canonical_json, digest_of
 from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, StepUpRequiredError, ValidationError
@@ -16,7 +17,7 @@ from portal.core.i18n.messages import msg, msg_plural
 from portal.core.ids import new_id
 from portal.core.permissions import POLICY, STEP_UP_MAX_AGE, Permission, Role
 from portal.core.state_machine import transition
-from tests.conftest import ROOT, make_actor
+from tests.support.actors import make_actor
 
 
 def test_every_permission_has_policy_rule_and_three_part_name():

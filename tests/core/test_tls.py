@@ -11,7 +11,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from portal.core.tls import create_client_context
-from tests.notifications.relay import Relay
+from tests.support.notifications.relay import Relay
 
 
 @pytest.fixture

@@ -13,7 +13,7 @@ from pkgutil import resolve_name
 from portal.core.actor import Actor, RequestGrant, StepUpProof
 from portal.core.errors import Forbidden, NotFound, StepUpRequiredError
 from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Permission
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 
 _ID = "a" * 32
 _ROLES = STAFF_ROLES | MEMBER_ROLES

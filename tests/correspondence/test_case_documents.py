@@ -44,13 +44,13 @@ from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.rounds.closing import abandon_letter, cancel_round
 from portal.status.page import get_round_status_page
 from portal.worker import make_worker
-from tests.application.small_app import client_of
-from tests.conftest import make_actor
-from tests.members.conftest import make_basis, make_person
-from tests.signoffs.scenario import AT
+from tests.support.actors import make_actor
+from tests.support.app import client_of
 from tests.support.arguments import make_offline_entry
 from tests.support.correspondence.buttons import press as press_button
 from tests.support.disclosure import Campaign
+from tests.support.members.factories import make_basis, make_person
+from tests.support.scenario import AT
 
 pytestmark = pytest.mark.integration
 

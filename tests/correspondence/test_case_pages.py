@@ -15,9 +15,9 @@ from portal.correspondence.models import DeliveryChannel
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.members.models import Association
-from tests.application.small_app import client_of
-from tests.signoffs.scenario import AT
+from tests.support.app import client_of
 from tests.support.disclosure import Campaign
+from tests.support.scenario import AT
 
 pytestmark = pytest.mark.integration
 

@@ -17,9 +17,9 @@ from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import ManualDelivery
 from portal.correspondence.inquiries import raise_inquiry
 from portal.correspondence.models import DeliveryChannel
-from tests.application.rows import insert
-from tests.application.small_app import client_with_new_seat, submit
-from tests.correspondence.conftest import AT, PROJECTION, create_correspondence_fixture
+from tests.support.app import client_with_new_seat, submit
+from tests.support.correspondence.rows import AT, PROJECTION, create_correspondence_fixture
+from tests.support.rows import insert
 
 DAY = timedelta(days=1)
 NOW = AT + 20 * DAY
@@ -101,8 +101,8 @@ class Case:
 
 
 @pytest.fixture
-def case(scenario):
-    return Case(scenario)
+def case(correspondence_rows):
+    return Case(correspondence_rows)
 
 
 def test_renumbered_demand_shares_its_outcome_between_letters(case):

@@ -8,7 +8,7 @@ import pytest
 from portal.correspondence.cover_note import Occasion, build_cover_note
 from portal.correspondence.demand_status import Demand
 from portal.letters.register.addenda import LetterAddenda, SupporterGroup
-from tests.lib.pdf.examples import make_projection
+from tests.support.pdf.examples import make_projection
 
 SIGNED = LetterAddenda(signed=27, supporters=SupporterGroup(signed=1))
 DUE, LATER = date(2027, 2, 15), date(2027, 3, 1)

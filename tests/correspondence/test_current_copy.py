@@ -27,13 +27,13 @@ from portal.signoffs.answers.service import withdraw_signoff
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.queries import get_roll
-from tests.application.small_app import client_of
-from tests.correspondence.issued_letter import NAMING, IssuedLetterFixture
-from tests.letters.register.issued import SILENT, issue_letter
-from tests.lib.pdf.poppler import extract_pdf_text
-from tests.signoffs.requests.helpers import client_with, start_code_session
-from tests.signoffs.scenario import CONSENTS, start_of_minute
+from tests.support.app import client_of
+from tests.support.correspondence.issued_letter import NAMING, IssuedLetterFixture
+from tests.support.letters.issued import SILENT, issue_letter
+from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.queued_mail import list_mail
+from tests.support.scenario import CONSENTS
+from tests.support.signoffs.requests import client_with, start_code_session
 from tests.support.verification import verify_bytes
 
 
@@ -205,7 +205,7 @@ def test_marker_does_not_excuse_a_broken_seal(issued):
 @pytest.mark.integration
 def test_late_signer_gets_letter_supplement_and_copy(app, make_scenario):
     scenario, installation = (
-        make_scenario(3, officers=1, at=start_of_minute()),
+        make_scenario(3, officers=1, now=True),
         app.extensions["rensho-installation"],
     )
     issued = issue_letter(app, scenario)

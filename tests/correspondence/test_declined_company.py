@@ -19,10 +19,10 @@ from portal.sending.review import build_review
 from portal.sending.strict_circulation import circulate_to_accounts
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.queries import get_roll
-from tests.application.small_app import client_of
-from tests.signoffs.scenario import AT
+from tests.support.app import client_of
 from tests.support.audit.readers import crawl
 from tests.support.queued_mail import list_mail
+from tests.support.scenario import AT
 
 DECLINER, SILENT = 3, 4
 SECRET = "The recipient rejected everything"

@@ -24,10 +24,10 @@ from portal.letters import service as letters
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
-from tests.correspondence.issued_letter import IssuedLetterFixture
-from tests.letters.world import open_test_installation
-from tests.signoffs.requests.helpers import EMAIL, send_request
-from tests.signoffs.scenario import AT
+from tests.support.correspondence.issued_letter import IssuedLetterFixture
+from tests.support.installations import open_test_installation
+from tests.support.scenario import AT
+from tests.support.signoffs.requests import EMAIL, send_request
 
 SIGNATORIES = [f"Company {number}, Inc." for number in range(3)]
 

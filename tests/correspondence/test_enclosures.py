@@ -30,12 +30,11 @@ from portal.letters.record.schema import EditionKind
 from portal.notifications.delivery import deliver_due
 from portal.notifications.models import Message
 from portal.ops.settings import store
-from tests.application.small_app import client_of, small_app
-from tests.correspondence.issued_letter import IssuedLetterFixture
-from tests.letters.world import copy_app_keys
-from tests.notifications.relay import Relay
+from tests.support.app import client_of, create_test_app
+from tests.support.correspondence.issued_letter import IssuedLetterFixture
 from tests.support.letters.finished_pdf import read_pages
 from tests.support.microsoft import use_microsoft
+from tests.support.notifications.relay import Relay
 from tests.support.scenario_snapshots import run_or_restore
 
 TO, CC = "legal@recipient.example", "counsel@firm.example"
@@ -135,13 +134,12 @@ def transport():
 @pytest.fixture
 def office(tmp_path, database, make_scenario, transport):
     relay = Relay()
-    copy_app_keys(tmp_path)
     smtp = {"mail": relay.url, "mail_from": "portal@alliance.example"} if transport == "smtp" else {}
-    with small_app(tmp_path, database, **smtp) as app:
-        issued = run_or_restore(
-            issue_with_exhibits, make_scenario(5, officers=1), app.extensions["rensho-installation"]
-        )
-        yield Office(app, issued, relay)
+    app = create_test_app(tmp_path, **smtp)
+    issued = run_or_restore(
+        issue_with_exhibits, make_scenario(5, officers=1), app.extensions["rensho-installation"]
+    )
+    yield Office(app, issued, relay)
     relay.stop()
 
 

@@ -15,11 +15,11 @@ from portal.correspondence.dto import Attachment, ManualDelivery
 from portal.correspondence.models import DeliveryChannel
 from portal.correspondence.text_review import list_texts_to_check
 from tests.api.scenario import create_api_client
-from tests.application.small_app import client_of
-from tests.correspondence.conftest import AT as SCENARIO_AT
-from tests.signoffs.scenario import AT
+from tests.support.app import client_of
 from tests.support.correspondence.buttons import press
 from tests.support.correspondence.files import share_file
+from tests.support.correspondence.rows import AT as SCENARIO_AT
+from tests.support.scenario import AT
 
 SLIP, PROOF = (Attachment(f"{name}.pdf", digest_bytes(name.encode())) for name in ("slip", "proof"))
 SECRET = b"We know that Company 1, Inc. signed."
@@ -105,13 +105,17 @@ def test_file_name_is_searched_only_when_the_file_is_shared(replies):
             share_file(staff, entry_id, file)
 
 
-def test_shared_file_gets_no_second_name(scenario):
+def test_shared_file_gets_no_second_name(correspondence_rows):
     sent = ManualDelivery(channel=DeliveryChannel.post, to_text="X", at=SCENARIO_AT, slip=SLIP)
-    key = db.run(service.record_delivery, scenario.staff, issue_id=scenario.issue_id, sent=sent).id
-    share_file(scenario.staff, key, SLIP)
+    key = db.run(
+        service.record_delivery, correspondence_rows.staff, issue_id=correspondence_rows.issue_id, sent=sent
+    ).id
+    share_file(correspondence_rows.staff, key, SLIP)
     renamed = Attachment("Never searched.pdf", SLIP.digest)
-    db.run(service.confirm_delivery, scenario.staff, delivery_id=key, at=SCENARIO_AT, proof=renamed)
-    assert db.read(service.get_delivery, scenario.one, delivery_id=key).proof == SLIP
+    db.run(
+        service.confirm_delivery, correspondence_rows.staff, delivery_id=key, at=SCENARIO_AT, proof=renamed
+    )
+    assert db.read(service.get_delivery, correspondence_rows.one, delivery_id=key).proof == SLIP
 
 
 @pytest.mark.variation
@@ -157,19 +161,25 @@ def test_text_is_extracted_from_a_pdf_but_not_from_an_unreadable_file():
     assert [file_sharing.extract_text(data) for data in (b"%PDF-1.7 broken", b"\xff\xd8\xff")] == ["", ""]
 
 
-def test_proof_of_arrival_is_not_shared_with_the_proof_of_dispatch(scenario):
+def test_proof_of_arrival_is_not_shared_with_the_proof_of_dispatch(correspondence_rows):
     sent = ManualDelivery(channel=DeliveryChannel.post, to_text="X", at=SCENARIO_AT, slip=SLIP)
-    key = db.run(service.record_delivery, scenario.staff, issue_id=scenario.issue_id, sent=sent).id
+    key = db.run(
+        service.record_delivery, correspondence_rows.staff, issue_id=correspondence_rows.issue_id, sent=sent
+    ).id
     with pytest.raises(Forbidden):
-        share_file(scenario.one, key, SLIP)
+        share_file(correspondence_rows.one, key, SLIP)
     with pytest.raises(NotFound):
-        share_file(scenario.staff, key, PROOF)
-    share_file(scenario.staff, key, SLIP)
-    db.run(service.confirm_delivery, scenario.staff, delivery_id=key, at=SCENARIO_AT, proof=PROOF)
-    view = db.read(service.get_delivery, scenario.one, delivery_id=key)
+        share_file(correspondence_rows.staff, key, PROOF)
+    share_file(correspondence_rows.staff, key, SLIP)
+    db.run(service.confirm_delivery, correspondence_rows.staff, delivery_id=key, at=SCENARIO_AT, proof=PROOF)
+    view = db.read(service.get_delivery, correspondence_rows.one, delivery_id=key)
     assert (view.slip, view.proof) == (SLIP, None)
     db.run(
-        entries.void_entry, scenario.staff, campaign_id=scenario.campaign_id, entry_id=key, reason="Wrong."
+        entries.void_entry,
+        correspondence_rows.staff,
+        campaign_id=correspondence_rows.campaign_id,
+        entry_id=key,
+        reason="Wrong.",
     )
     with pytest.raises(Conflict):
-        share_file(scenario.staff, key, PROOF)
+        share_file(correspondence_rows.staff, key, PROOF)

@@ -20,16 +20,16 @@ from portal.signoffs.offline.late_timing import get_first_sending, require_lates
 from portal.signoffs.offline.validation import OfflineAnswerSource
 from portal.signoffs.requests.models import SignatureRequest
 from portal.web.jinja.filters import get_user_timezone
-from tests.application.small_app import client_of
-from tests.letters.register.issued import SILENT, issue_open_vote
-from tests.signoffs.requests.helpers import configure
-from tests.signoffs.scenario import CONSENTS, start_of_minute
 from tests.signoffs.views.browsing import Page
+from tests.support.app import client_of
 from tests.support.arguments import countersigning_arguments
+from tests.support.letters.issued import SILENT, issue_open_vote
+from tests.support.scenario import CONSENTS, start_of_minute
 from tests.support.scenario_snapshots import run_or_restore
 from tests.support.scenarios import offline_answers
 from tests.support.scenarios.corrections import add_second_staff_user, amend, submit_objection
 from tests.support.sending.link_visitor import read_mail
+from tests.support.signoffs.requests import configure
 
 pytestmark = pytest.mark.integration
 APPROVE, MINUTE = "Record approval and authority to send", timedelta(minutes=1)
@@ -37,7 +37,7 @@ APPROVE, MINUTE = "Record approval and authority to send", timedelta(minutes=1)
 
 @pytest.fixture
 def sent(app, make_scenario):
-    scenario = make_scenario(4, officers=1, at=start_of_minute() - 10 * MINUTE)
+    scenario = make_scenario(4, officers=1, now=True - 10 * MINUTE)
     return run_or_restore(_open, app, scenario)
 
 

@@ -27,15 +27,15 @@ from portal.signoffs.rounds.closing import cancel_round, close_round_if_due
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.supporters import SignOnAnswer, accept_answers
-from tests.application.small_app import client_of
-from tests.letters.register.issued import SILENT, issue_open_vote
-from tests.signoffs.requests.helpers import client_with, start_code_session
-from tests.signoffs.scenario import CONSENTS, start_of_minute
+from tests.support.app import client_of
 from tests.support.arguments import countersigning_arguments
+from tests.support.letters.issued import SILENT, issue_open_vote
 from tests.support.letters.link_signers import list_recipients, sign_follow_up
 from tests.support.queued_mail import list_mail
+from tests.support.scenario import CONSENTS
 from tests.support.scenario_snapshots import run_or_restore
 from tests.support.sending.sign_on_visitor import Visitor
+from tests.support.signoffs.requests import client_with, start_code_session
 
 NEWCOMER = "lee@quay.example"
 PUBLIC = {**CONSENTS, "naming": "public", "listing": "withheld"}
@@ -44,7 +44,7 @@ PUBLIC = {**CONSENTS, "naming": "public", "listing": "withheld"}
 @pytest.fixture
 def issued(app, make_scenario):
     """A letter that members 0 and 1 signed, and members 2 and 3 did not answer."""
-    return run_or_restore(_issue, app, make_scenario(4, officers=1, at=start_of_minute()))
+    return run_or_restore(_issue, app, make_scenario(4, officers=1, now=True))
 
 
 def _issue(app, scenario):
@@ -167,7 +167,7 @@ def test_round_without_a_signature_cannot_be_added_and_lapses_without_email(issu
 
 @pytest.mark.integration
 def test_company_that_declined_in_an_earlier_round_is_not_suggested(app, make_scenario):
-    scenario = make_scenario(4, officers=1, at=start_of_minute())
+    scenario = make_scenario(4, officers=1, now=True)
     scenario.open("2", deadline=scenario.staff.at + timedelta(days=3), requests=False)
     scenario.sign(3, "decline", reason="We are in talks.")
     db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="A new text follows.")

@@ -35,18 +35,14 @@ from portal.notifications.outbox import COVER_NOTE, enqueue_message
 from portal.notifications.smtp import connection
 from portal.notifications.smtp.transport import SmtpMailer
 from portal.ops.settings import store
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_of, small_app
-from tests.correspondence.issued_letter import issue_or_restore
-from tests.letters.world import copy_app_keys
-from tests.notifications.conftest import relay
-from tests.notifications.relay import HANG_UP
+from tests.support.app import client_of
+from tests.support.correspondence.issued_letter import issue_or_restore
+from tests.support.html_checks import page, text_of
 from tests.support.microsoft import use_microsoft
+from tests.support.notifications.relay import HANG_UP
 from tests.support.scenarios.mail_queue import Backend, GraphBackend, enqueue_mail, use_backend
 from tests.support.scenarios.races import together
 from tests.support.tiers import PATIENCE
-
-__all__ = ["relay"]
 
 TO, SECOND, THIRD = "legal@recipient.example", "board@recipient.example", "clerk@recipient.example"
 ALL, CC = f"{TO}, {SECOND}, {THIRD}", "counsel@firm.example"
@@ -104,10 +100,8 @@ class Desk:
 
 
 @pytest.fixture
-def desk(tmp_path, database, make_scenario):
-    copy_app_keys(tmp_path)
-    with small_app(tmp_path, database) as app:
-        yield Desk(app, issue_or_restore(make_scenario, app.extensions["rensho-installation"], 4))
+def desk(app, make_scenario):
+    return Desk(app, issue_or_restore(make_scenario, app.extensions["rensho-installation"], 4))
 
 
 @pytest.fixture

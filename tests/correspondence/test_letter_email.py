@@ -40,13 +40,12 @@ from portal.notifications.failures.warning import get_mail_warning
 from portal.notifications.models import Message
 from portal.ops.backup.file_refs import list_referenced_digests
 from portal.signoffs.answers.service import withdraw_signoff
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_of, small_app
-from tests.correspondence.issued_letter import IssuedLetterFixture, issue_or_restore
-from tests.letters.world import copy_app_keys
-from tests.notifications.relay import Relay
+from tests.support.app import client_of, create_test_app
+from tests.support.correspondence.issued_letter import IssuedLetterFixture, issue_or_restore
 from tests.support.correspondence.races import run_in_race
+from tests.support.html_checks import page, text_of
 from tests.support.letters.finished_pdf import read_pages
+from tests.support.notifications.relay import Relay
 from tests.support.scenarios.bounce_reports import make_report
 from tests.support.scenarios.mail_queue import list_message_rows
 
@@ -123,55 +122,49 @@ class Office:
 @pytest.fixture
 def office(tmp_path, database, make_scenario):
     relay = Relay()
-    copy_app_keys(tmp_path)
-    with small_app(tmp_path, database, mail=relay.url, mail_from="portal@alliance.example") as app:
-        yield Office(app, issue_or_restore(make_scenario, app.extensions["rensho-installation"], 4), relay)
+    app = create_test_app(tmp_path, mail=relay.url, mail_from="portal@alliance.example")
+    yield Office(app, issue_or_restore(make_scenario, app.extensions["rensho-installation"], 4), relay)
     relay.stop()
 
 
 @pytest.mark.integration
-def test_cover_email_is_in_recipient_language(tmp_path, sqlite_database, make_scenario):
-    with small_app(tmp_path, sqlite_database) as app:
-        scenario, installation = make_scenario(4, officers=1), app.extensions["rensho-installation"]
-        options = LetterOptions(recipient_language="en")
-        db.run(
-            campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options
-        )
-        draft = IssuedLetterFixture(scenario, installation).run(
-            email_draft.build_draft, scenario.staff, installation=installation
-        )
+def test_cover_email_is_in_recipient_language(app, sqlite_database, make_scenario):
+    scenario, installation = make_scenario(4, officers=1), app.extensions["rensho-installation"]
+    options = LetterOptions(recipient_language="en")
+    db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options)
+    draft = IssuedLetterFixture(scenario, installation).run(
+        email_draft.build_draft, scenario.staff, installation=installation
+    )
     assert (draft.issue.editions[0].projection["prevails"], draft.language) == ("ja", "en")
 
 
 @pytest.mark.integration
 def test_statement_is_sent_in_its_only_edition(tmp_path, sqlite_database, make_scenario):
     relay = Relay()
-    copy_app_keys(tmp_path)
-    with small_app(tmp_path, sqlite_database, mail=relay.url, mail_from="portal@alliance.example") as app:
-        scenario = make_scenario(4, officers=1)
-        unaddressed = sa.update(Campaign).values(addressee={"names": {}, "address": {}})
-        db.run(lambda session, _actor: session.execute(unaddressed), scenario.staff)
-        db.run(lambda session, _actor: session.execute(sa.update(Letter).values(brief={})), scenario.staff)
-        office = Office(app, IssuedLetterFixture(scenario, app.extensions["rensho-installation"]), relay)
-        assert office.path in office.client.get(office.status, follow_redirects=True).text
-        path = f"{office.path}?edition=addressee"
-        assert "edition=addressee" not in office.client.get(office.path).text
-        assert office.client.post(path, data=office.open_form(path) | {"to": TO, "cc": CC}).status_code == 303
-        office.work()
-        (edition,) = office.letter.editions
-        for (message,) in map(office.received, (TO, CC)):
-            assert next(message.iter_attachments()).get_content() == office.installation.files.get(
-                edition.file_digest
-            )
-        assert TO in office.read(office.status)
-        assert TO in office.read(f"/deliveries/{office.correspondence().deliveries[0].id}")
-        by_post = f"/issues/{office.letter.id}/deliveries/new"
-        assert "/addressee/" not in office.client.get(by_post).text
-        assert (
-            office.client.post(by_post, data=office.open_form(by_post) | {"to_text": "Agency"}).status_code
-            == 303
+    app = create_test_app(tmp_path, mail=relay.url, mail_from="portal@alliance.example")
+    scenario = make_scenario(4, officers=1)
+    unaddressed = sa.update(Campaign).values(addressee={"names": {}, "address": {}})
+    db.run(lambda session, _actor: session.execute(unaddressed), scenario.staff)
+    db.run(lambda session, _actor: session.execute(sa.update(Letter).values(brief={})), scenario.staff)
+    office = Office(app, IssuedLetterFixture(scenario, app.extensions["rensho-installation"]), relay)
+    assert office.path in office.client.get(office.status, follow_redirects=True).text
+    path = f"{office.path}?edition=addressee"
+    assert "edition=addressee" not in office.client.get(office.path).text
+    assert office.client.post(path, data=office.open_form(path) | {"to": TO, "cc": CC}).status_code == 303
+    office.work()
+    (edition,) = office.letter.editions
+    for (message,) in map(office.received, (TO, CC)):
+        assert next(message.iter_attachments()).get_content() == office.installation.files.get(
+            edition.file_digest
         )
-        assert office.client.get(f"/issues/{office.letter.id}/responses/new").status_code == 409
+    assert TO in office.read(office.status)
+    assert TO in office.read(f"/deliveries/{office.correspondence().deliveries[0].id}")
+    by_post = f"/issues/{office.letter.id}/deliveries/new"
+    assert "/addressee/" not in office.client.get(by_post).text
+    assert (
+        office.client.post(by_post, data=office.open_form(by_post) | {"to_text": "Agency"}).status_code == 303
+    )
+    assert office.client.get(f"/issues/{office.letter.id}/responses/new").status_code == 409
     relay.stop()
 
 
@@ -641,12 +634,12 @@ def test_further_email_after_another_way_of_sending_asks_for_the_edition(office)
     assert not any(one.is_further for one in office.correspondence(issue_id=supplement.id).deliveries)
 
 
-def test_unsealed_letter_cannot_be_sent(scenario):
+def test_unsealed_letter_cannot_be_sent(correspondence_rows):
     with pytest.raises(Conflict, match="not been sealed"):
         db.run(
             letter_email.send_letter,
-            scenario.staff,
-            issue_id=scenario.reserved_id,
+            correspondence_rows.staff,
+            issue_id=correspondence_rows.reserved_id,
             email=LetterEmail(to=[TO]),
             installation=None,
         )

@@ -12,7 +12,7 @@ from portal.letters.issuance import service as issuance
 from portal.letters.preflight import service as preflight
 from portal.signoffs import consents
 from portal.wiring.callbacks import install_preflight
-from tests.signoffs.scenario import AT
+from tests.support.scenario import AT
 
 DENIALS = {
     "en": "The Members have authorised us to receive your reply, but **not** to negotiate for them.",

@@ -26,17 +26,16 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.scope import _DISPUTE_ENDPOINTS
 from portal.signoffs.requests.tokens import create_links
 from portal.web.forms import StepUpForm
-from tests.application.small_app import client_of, submit
-from tests.letters.register.issued import is_accessible, issue_open_vote
-from tests.signoffs.requests.helpers import (
+from tests.support.app import client_of, submit
+from tests.support.correspondence.files import share_file
+from tests.support.letters.issued import is_accessible, issue_open_vote
+from tests.support.signoffs.requests import (
     anonymous_actor,
     client_with,
     configure,
     send_request,
     start_code_session,
 )
-from tests.signoffs.scenario import start_of_minute
-from tests.support.correspondence.files import share_file
 
 REPLY = "They will think about it."
 
@@ -91,7 +90,7 @@ class Dispute:
 
 @pytest.fixture
 def dispute(app, make_scenario):
-    return Dispute(app, make_scenario(4, officers=1, at=start_of_minute()))
+    return Dispute(app, make_scenario(4, officers=1, now=True))
 
 
 @pytest.mark.integration

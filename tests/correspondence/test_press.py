@@ -22,8 +22,8 @@ from portal.letters.press_text import PressText, find_press_text, save_press_tex
 from portal.letters.register.addenda import LetterAddenda, SignatoryStatus, SupporterGroup
 from portal.members.seats.service import end_seat, list_person_seats
 from portal.privacy import data_export, erasure
-from tests.application.small_app import client_of
 from tests.bench.query_counter import count_queries
+from tests.support.app import client_of
 
 WITHDRAW_NAME = """
 import pickle, sys

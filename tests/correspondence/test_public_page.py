@@ -25,10 +25,10 @@ from portal.letters.register.addenda import LetterAddenda, SignatoryStatus
 from portal.members.registry.logos import prepare_logo, set_member_logo
 from portal.rehearsal import scenario as steps
 from portal.signoffs.rounds.closing import close_round
-from tests.application.small_app import small_app
-from tests.correspondence.issued_letter import IssuedLetterFixture
-from tests.signoffs.scenario import build_scenario
+from tests.support.app import create_test_app
+from tests.support.correspondence.issued_letter import IssuedLetterFixture
 from tests.support.disclosure import Campaign
+from tests.support.scenario import build_scenario
 from tests.support.scenarios.renames import rename_company
 
 COMPANIES = (
@@ -79,11 +79,11 @@ class LetterWithWorks(IssuedLetterFixture):
 
 @pytest.fixture
 def site(tmp_path, database, monkeypatch):
-    """Yield an anonymous visitor and the unpublished letter. Schedules are cached as if they were long."""
+    """Return an anonymous visitor and the unpublished letter. Schedules are cached as if they were long."""
     monkeypatch.setattr(public_schedule, "_MAX_UNCACHED_WORKS", 0)
-    with small_app(tmp_path, database) as app:
-        issued = LetterWithWorks(build_scenario(6, officers=1), app.extensions["rensho-installation"])
-        yield Visitor(app.test_client(), issued.letter.reference, monkeypatch), issued
+    app = create_test_app(tmp_path)
+    issued = LetterWithWorks(build_scenario(6, officers=1), app.extensions["rensho-installation"])
+    return Visitor(app.test_client(), issued.letter.reference, monkeypatch), issued
 
 
 class Visitor:

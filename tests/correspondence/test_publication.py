@@ -12,10 +12,10 @@ from portal.core.errors import Conflict, ValidationError
 from portal.identity.rate_limits import LIMITS
 from portal.letters import embargo
 from portal.letters import service as letters
-from tests.application.small_app import client_of
-from tests.lib.pdf.poppler import extract_pdf_text
-from tests.signoffs.scenario import AT
+from tests.support.app import client_of
 from tests.support.correspondence.publication import unpacked
+from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.scenario import AT
 
 HOUR = timedelta(hours=1)
 

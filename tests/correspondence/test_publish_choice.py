@@ -12,22 +12,19 @@ from portal.correspondence.service import record_delivery
 from portal.letters import service as letters
 from portal.letters.publishing import is_embargo_legend, suggest_time
 from tests.api.scenario import create_api_client
-from tests.application.small_app import client_of, small_app
-from tests.correspondence.issued_letter import IssuedLetterFixture
-from tests.letters.world import copy_app_keys
+from tests.support.app import client_of
 from tests.support.correspondence.buttons import press
+from tests.support.correspondence.issued_letter import IssuedLetterFixture
 
 LEGEND = "報道解禁：2999年1月20日"
 
 
 @pytest.fixture
-def embargoed(tmp_path, database, make_scenario):
-    """Yield the application and a sealed letter whose Japanese text has `LEGEND`."""
-    copy_app_keys(tmp_path)
-    with small_app(tmp_path, database) as app:
-        scenario = make_scenario(6, officers=1)
-        scenario.publish(change=lambda code, text: f"{text}\n\n{LEGEND}" if code == "ja" else text)
-        yield app, IssuedLetterFixture(scenario, app.extensions["rensho-installation"])
+def embargoed(app, make_scenario):
+    """Return the application and a sealed letter whose Japanese text has `LEGEND`."""
+    scenario = make_scenario(6, officers=1)
+    scenario.publish(change=lambda code, text: f"{text}\n\n{LEGEND}" if code == "ja" else text)
+    return app, IssuedLetterFixture(scenario, app.extensions["rensho-installation"])
 
 
 def read_form(page):
@@ -101,10 +98,9 @@ def test_offered_time_is_never_before_the_embargo_ends(legend, hour):
 
 
 @pytest.fixture
-def dated(tmp_path, database, make_scenario, request):
+def dated(app, make_scenario, request):
     """Yield the application and a sealed letter whose author gave it the parameter's date."""
-    copy_app_keys(tmp_path)
-    with small_app(tmp_path, database) as app, pytest.MonkeyPatch.context() as patch:
+    with pytest.MonkeyPatch.context() as patch:
         patch.setattr("portal.signoffs.rounds.frame.find_later_date", lambda *_: request.param)
         patch.setattr("portal.letters.preflight.service.check_deadlines", lambda *_, **__: ())
         yield app, IssuedLetterFixture(make_scenario(6, officers=1), app.extensions["rensho-installation"])

@@ -8,8 +8,8 @@ import pytest
 from portal.core.errors import Conflict
 from portal.letters import embargo, supplements
 from portal.letters import service as letters
-from tests.signoffs.scenario import AT
 from tests.support.correspondence.races import run_in_race
+from tests.support.scenario import AT
 
 pytestmark = pytest.mark.both_databases
 

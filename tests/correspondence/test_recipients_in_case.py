@@ -11,8 +11,8 @@ from portal.campaigns.forms import format_addressee
 from portal.core.errors import ValidationError
 from portal.correspondence.escalation import documents
 from portal.correspondence.escalation import service as escalation
-from tests.application.small_app import client_of, submit
-from tests.signoffs.scenario import AT
+from tests.support.app import client_of, submit
+from tests.support.scenario import AT
 from tests.support.scenarios.corrections import change_recipient
 
 pytestmark = pytest.mark.integration

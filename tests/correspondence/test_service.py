@@ -18,7 +18,7 @@ from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import Attachment
 from portal.correspondence.inquiries import answer_inquiry, forward_inquiry, get_inquiry
 from portal.correspondence.models import DeliveryChannel, DeliveryState, InquiryState
-from tests.correspondence.conftest import AT, CorrespondenceFixture, create_correspondence_fixture
+from tests.support.correspondence.rows import AT, CorrespondenceFixture, create_correspondence_fixture
 
 A = Assessment
 PROOF = Attachment("受領書.pdf", digest_bytes(b"proof"))
@@ -106,9 +106,9 @@ def test_delivery_steps_are_logged_without_personal_data(database) -> None:
     ],
 )
 def test_delivery_allows_only_valid_state_transitions(
-    scenario: CorrespondenceFixture, steps: list[str], allowed: bool
+    correspondence_rows: CorrespondenceFixture, steps: list[str], allowed: bool
 ) -> None:
-    delivery = prepare_delivery(scenario)
+    delivery = prepare_delivery(correspondence_rows)
     calls = {
         "dispatch": (service.dispatch_delivery, {"at": AT, "slip": PROOF}),
         "confirm": (service.confirm_delivery, {"at": AT, "proof": None}),
@@ -116,62 +116,70 @@ def test_delivery_allows_only_valid_state_transitions(
     }
     *before, last = steps
     for step in before:
-        db.run(calls[step][0], scenario.staff, delivery_id=delivery.id, **calls[step][1])
+        db.run(calls[step][0], correspondence_rows.staff, delivery_id=delivery.id, **calls[step][1])
     if allowed:
-        db.run(calls[last][0], scenario.staff, delivery_id=delivery.id, **calls[last][1])
+        db.run(calls[last][0], correspondence_rows.staff, delivery_id=delivery.id, **calls[last][1])
     else:
         with pytest.raises(Conflict):
-            db.run(calls[last][0], scenario.staff, delivery_id=delivery.id, **calls[last][1])
+            db.run(calls[last][0], correspondence_rows.staff, delivery_id=delivery.id, **calls[last][1])
 
 
 def test_future_dispatch_and_confirmation_before_dispatch_are_rejected(
-    scenario: CorrespondenceFixture,
+    correspondence_rows: CorrespondenceFixture,
 ) -> None:
-    delivery = prepare_delivery(scenario)
+    delivery = prepare_delivery(correspondence_rows)
     with pytest.raises(ValidationError):
         db.run(
             service.dispatch_delivery,
-            scenario.staff,
+            correspondence_rows.staff,
             delivery_id=delivery.id,
             at=AT + timedelta(minutes=1),
             slip=PROOF,
         )
-    db.run(service.dispatch_delivery, scenario.staff, delivery_id=delivery.id, at=AT, slip=PROOF)
+    db.run(service.dispatch_delivery, correspondence_rows.staff, delivery_id=delivery.id, at=AT, slip=PROOF)
     with pytest.raises(ValidationError):
         db.run(
             service.confirm_delivery,
-            scenario.staff,
+            correspondence_rows.staff,
             delivery_id=delivery.id,
             at=AT - timedelta(days=1),
             proof=None,
         )
 
 
-def test_unsealed_letter_cannot_have_deliveries_or_responses(scenario: CorrespondenceFixture) -> None:
+def test_unsealed_letter_cannot_have_deliveries_or_responses(
+    correspondence_rows: CorrespondenceFixture,
+) -> None:
     with pytest.raises(Conflict):
-        prepare_delivery(scenario, issue_id=scenario.reserved_id)
+        prepare_delivery(correspondence_rows, issue_id=correspondence_rows.reserved_id)
     with pytest.raises(Conflict):
-        respond(scenario, issue_id=scenario.reserved_id)
+        respond(correspondence_rows, issue_id=correspondence_rows.reserved_id)
 
 
 @pytest.mark.variation
 @pytest.mark.parametrize("text", ["", "  ", "x" * 8_001])
-def test_blank_or_overlong_delivery_recipient_is_rejected(scenario: CorrespondenceFixture, text: str) -> None:
+def test_blank_or_overlong_delivery_recipient_is_rejected(
+    correspondence_rows: CorrespondenceFixture, text: str
+) -> None:
     with pytest.raises(ValidationError):
-        prepare_delivery(scenario, to_text=text)
+        prepare_delivery(correspondence_rows, to_text=text)
 
 
 @pytest.mark.variation
 @pytest.mark.parametrize("role", [Role.counsel, Role.officer, Role.auditor, Role.signatory])
 def test_counsel_officer_auditor_and_signatory_cannot_prepare_a_delivery(
-    scenario: CorrespondenceFixture, role: Role
+    correspondence_rows: CorrespondenceFixture, role: Role
 ) -> None:
-    actor = replace(scenario.staff, roles=frozenset({role})) if role != Role.signatory else scenario.one
+    actor = (
+        replace(correspondence_rows.staff, roles=frozenset({role}))
+        if role != Role.signatory
+        else correspondence_rows.one
+    )
     with pytest.raises(Forbidden):
         db.run(
             service.prepare_delivery,
             actor,
-            issue_id=scenario.issue_id,
+            issue_id=correspondence_rows.issue_id,
             channel=DeliveryChannel.email,
             to_text="x",
         )
@@ -202,9 +210,11 @@ def test_response_updates_demand_status_and_is_logged(database) -> None:
 
 @pytest.mark.variation
 @pytest.mark.parametrize("assessed", [{}, {1: A.met}, {1: A.met, 2: A.met, 3: A.met}])
-def test_response_must_assess_exactly_the_letters_demands(scenario: CorrespondenceFixture, assessed) -> None:
+def test_response_must_assess_exactly_the_letters_demands(
+    correspondence_rows: CorrespondenceFixture, assessed
+) -> None:
     with pytest.raises(ValidationError):
-        respond(scenario, assessed=assessed)
+        respond(correspondence_rows, assessed=assessed)
     assert read_log() == []
 
 
@@ -217,42 +227,50 @@ def test_recorded_response_cannot_be_updated(database) -> None:
 
 
 @pytest.mark.variation
-def test_member_cannot_record_a_response(scenario: CorrespondenceFixture) -> None:
+def test_member_cannot_record_a_response(correspondence_rows: CorrespondenceFixture) -> None:
     with pytest.raises(Forbidden):
-        respond(scenario, scenario.one)
+        respond(correspondence_rows, correspondence_rows.one)
 
 
 # --- what a member sees ---------------------------------------------------------------------------
 
 
-def test_participant_sees_deliveries_without_staff_notes(scenario: CorrespondenceFixture) -> None:
-    dispatch_delivery(scenario)
-    (view,) = overview(scenario, scenario.one).issues[0].deliveries
+def test_participant_sees_deliveries_without_staff_notes(correspondence_rows: CorrespondenceFixture) -> None:
+    dispatch_delivery(correspondence_rows)
+    (view,) = overview(correspondence_rows, correspondence_rows.one).issues[0].deliveries
     assert (view.to_text, view.tracking, view.note) == (SECRET_ADDRESS, "123-456", None)
-    assert overview(scenario, scenario.staff).issues[0].deliveries[0].note == "sent by Hanako"
+    assert (
+        overview(correspondence_rows, correspondence_rows.staff).issues[0].deliveries[0].note
+        == "sent by Hanako"
+    )
 
 
 @pytest.mark.variation
-def test_correspondence_lists_only_sealed_letters(scenario: CorrespondenceFixture) -> None:
-    assert [item.issue.id for item in overview(scenario, scenario.staff).issues] == [scenario.issue_id]
+def test_correspondence_lists_only_sealed_letters(correspondence_rows: CorrespondenceFixture) -> None:
+    assert [item.issue.id for item in overview(correspondence_rows, correspondence_rows.staff).issues] == [
+        correspondence_rows.issue_id
+    ]
 
 
 @pytest.mark.parametrize("who", ["declined", "stranger"])
 def test_non_participant_cannot_read_correspondence_or_raise_an_inquiry(
-    scenario: CorrespondenceFixture, who: str
+    correspondence_rows: CorrespondenceFixture, who: str
 ) -> None:
-    actor = getattr(scenario, who)
-    delivery, response = dispatch_delivery(scenario), respond(scenario, file=PROOF)
+    actor = getattr(correspondence_rows, who)
+    delivery, response = dispatch_delivery(correspondence_rows), respond(correspondence_rows, file=PROOF)
     for use_case, arguments in (
-        (service.get_correspondence, {"campaign_id": scenario.campaign_id, "today": date(2026, 12, 1)}),
+        (
+            service.get_correspondence,
+            {"campaign_id": correspondence_rows.campaign_id, "today": date(2026, 12, 1)},
+        ),
         (service.get_delivery, {"delivery_id": delivery.id}),
         (service.get_response, {"response_id": response.id}),
-        (service.list_issue_demands, {"issue_id": scenario.issue_id}),
+        (service.list_issue_demands, {"issue_id": correspondence_rows.issue_id}),
     ):
         with pytest.raises(NotFound):
             db.read(use_case, actor, **arguments)
     with pytest.raises(NotFound):
-        db.run(inquiries.raise_inquiry, actor, campaign_id=scenario.campaign_id, text="Ours.")
+        db.run(inquiries.raise_inquiry, actor, campaign_id=correspondence_rows.campaign_id, text="Ours.")
 
 
 # --- inquiries ------------------------------------------------------------------------------------
@@ -282,21 +300,32 @@ def test_an_inquiry_is_forwarded_and_answered(database) -> None:
         db.run(forward_inquiry, scenario.staff, inquiry_id=inquiry.id)
 
 
-def test_inquiry_is_hidden_from_other_members(scenario: CorrespondenceFixture) -> None:
-    inquiry = raise_inquiry(scenario)
+def test_inquiry_is_hidden_from_other_members(correspondence_rows: CorrespondenceFixture) -> None:
+    inquiry = raise_inquiry(correspondence_rows)
     with pytest.raises(NotFound):
-        db.read(get_inquiry, scenario.other, inquiry_id=inquiry.id)
-    assert overview(scenario, scenario.other).inquiries == ()
-    assert [item.id for item in overview(scenario, scenario.one).inquiries] == [inquiry.id]
-    assert [item.id for item in overview(scenario, scenario.staff).inquiries] == [inquiry.id]
+        db.read(get_inquiry, correspondence_rows.other, inquiry_id=inquiry.id)
+    assert overview(correspondence_rows, correspondence_rows.other).inquiries == ()
+    assert [item.id for item in overview(correspondence_rows, correspondence_rows.one).inquiries] == [
+        inquiry.id
+    ]
+    assert [item.id for item in overview(correspondence_rows, correspondence_rows.staff).inquiries] == [
+        inquiry.id
+    ]
 
 
-def test_member_cannot_answer_and_staff_cannot_raise_an_inquiry(scenario: CorrespondenceFixture) -> None:
-    inquiry = raise_inquiry(scenario)
+def test_member_cannot_answer_and_staff_cannot_raise_an_inquiry(
+    correspondence_rows: CorrespondenceFixture,
+) -> None:
+    inquiry = raise_inquiry(correspondence_rows)
     with pytest.raises(Forbidden):
-        db.run(answer_inquiry, scenario.one, inquiry_id=inquiry.id, answer="Yes.")
+        db.run(answer_inquiry, correspondence_rows.one, inquiry_id=inquiry.id, answer="Yes.")
     with pytest.raises(Forbidden):
-        db.run(inquiries.raise_inquiry, scenario.staff, campaign_id=scenario.campaign_id, text="x")
+        db.run(
+            inquiries.raise_inquiry,
+            correspondence_rows.staff,
+            campaign_id=correspondence_rows.campaign_id,
+            text="x",
+        )
 
 
 @pytest.mark.variation
@@ -304,13 +333,21 @@ def test_member_cannot_answer_and_staff_cannot_raise_an_inquiry(scenario: Corres
     "url",
     ["javascript:alert(1)", "data:text/html,x", "video.example", "https://", "https://[x", "//x.example"],
 )
-def test_inquiry_url_must_be_an_absolute_web_url(scenario: CorrespondenceFixture, url: str) -> None:
+def test_inquiry_url_must_be_an_absolute_web_url(
+    correspondence_rows: CorrespondenceFixture, url: str
+) -> None:
     with pytest.raises(ValidationError):
-        db.run(inquiries.raise_inquiry, scenario.one, campaign_id=scenario.campaign_id, text="x", url=url)
+        db.run(
+            inquiries.raise_inquiry,
+            correspondence_rows.one,
+            campaign_id=correspondence_rows.campaign_id,
+            text="x",
+            url=url,
+        )
 
 
 @pytest.mark.variation
-def test_unknown_correspondence_ids_raise_not_found(scenario: CorrespondenceFixture) -> None:
+def test_unknown_correspondence_ids_raise_not_found(correspondence_rows: CorrespondenceFixture) -> None:
     for use_case, arguments in (
         (service.get_delivery, {"delivery_id": "f" * 32}),
         (get_inquiry, {"inquiry_id": "f" * 32}),
@@ -318,4 +355,4 @@ def test_unknown_correspondence_ids_raise_not_found(scenario: CorrespondenceFixt
         (service.get_correspondence, {"campaign_id": "f" * 32, "today": datetime.now(UTC).date()}),
     ):
         with pytest.raises(NotFound):
-            db.read(use_case, scenario.staff, **arguments)
+            db.read(use_case, correspondence_rows.staff, **arguments)

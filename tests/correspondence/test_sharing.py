@@ -42,13 +42,13 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.rounds.extension import extend_round
 from portal.signoffs.voiding.service import void_approval
-from tests.application.small_app import client_of, small_app, submit
-from tests.correspondence.issued_letter import IssuedLetterFixture
-from tests.signoffs.scenario import AT, CONSENTS, DEADLINE
+from tests.support.app import client_of, create_test_app, submit
 from tests.support.correspondence.buttons import press
 from tests.support.correspondence.files import share_file
+from tests.support.correspondence.issued_letter import IssuedLetterFixture
 from tests.support.disclosure import Campaign
 from tests.support.queued_mail import list_mail
+from tests.support.scenario import AT, CONSENTS, DEADLINE
 
 FILE = Attachment("reply.pdf", digest_bytes(b"reply"))
 
@@ -247,30 +247,27 @@ def test_removed_name_leaves_a_public_withdrawal_reason_but_not_an_answer(issued
 
 
 @pytest.mark.integration
-def test_earlier_message_with_a_removed_name_does_not_prevent_changing_the_signer(
-    tmp_path, database, make_scenario
-):
-    with small_app(tmp_path, database) as app:
-        scenario = make_scenario(6, officers=1)
-        issued = IssuedLetterFixture(scenario, app.extensions["rensho-installation"])
-        member_id = scenario.member_ids[0]
-        ask = partial(
-            db.run,
-            requests.request_signature,
-            scenario.staff,
-            round_id=issued.round.id,
-            member_id=member_id,
-            name="Kana Mori",
-            email="kana@company.example",
-        )
-        with pytest.raises(ValidationError, check=names_company):
-            ask(message="Company 1, Inc. has signed.")
-        ask(message="Company 2, Inc. has signed.")
-        issued.run(supplements.withdraw_name, issued.member(2))
-        url = f"/rounds/{issued.round.id}/signers/{member_id}"
-        submit(client_of(app, scenario.staff), url, name="Ann Lee", email="ann@company.example")
-        request = db.read(requests.list_requests, scenario.staff, round_id=issued.round.id)[member_id]
-        assert (request.name, request.message) == ("Ann Lee", "")
+def test_earlier_message_with_a_removed_name_does_not_prevent_changing_the_signer(app, make_scenario):
+    scenario = make_scenario(6, officers=1)
+    issued = IssuedLetterFixture(scenario, app.extensions["rensho-installation"])
+    member_id = scenario.member_ids[0]
+    ask = partial(
+        db.run,
+        requests.request_signature,
+        scenario.staff,
+        round_id=issued.round.id,
+        member_id=member_id,
+        name="Kana Mori",
+        email="kana@company.example",
+    )
+    with pytest.raises(ValidationError, check=names_company):
+        ask(message="Company 1, Inc. has signed.")
+    ask(message="Company 2, Inc. has signed.")
+    issued.run(supplements.withdraw_name, issued.member(2))
+    url = f"/rounds/{issued.round.id}/signers/{member_id}"
+    submit(client_of(app, scenario.staff), url, name="Ann Lee", email="ann@company.example")
+    request = db.read(requests.list_requests, scenario.staff, round_id=issued.round.id)[member_id]
+    assert (request.name, request.message) == ("Ann Lee", "")
 
 
 def test_reasons_that_members_are_emailed_cannot_name_an_unnamed_signer(database, make_scenario):
@@ -311,175 +308,166 @@ def test_reasons_that_members_are_emailed_cannot_name_an_unnamed_signer(database
 
 
 @pytest.mark.integration
-def test_rejected_reason_stays_in_its_form(tmp_path, database, make_scenario):
-    with small_app(tmp_path, database) as app:
-        scenario, text = make_scenario(6, officers=1, at=datetime.now(UTC)), "Company 1, Inc. disagrees."
-        view = scenario.open(deadline=scenario.staff.at + timedelta(days=3))
-        scenario.sign(1, consents={**CONSENTS, "naming": "unnamed"})
-        rules = {"campaign_id": scenario.campaign_id, "shared": SharingMode.moderated, "named": False}
-        db.run(policy.set_discussion_rules, scenario.staff, **rules)
-        author = scenario.signatories[scenario.member_ids[0]]
-        where = {"revision_id": view.revision_id, "language": "en", "audience": Audience.participants}
-        comment = db.run(add_comment, author, **where, location=("", ""), quote="", text="Why?")
-        changes = [TextChange(ChangeKind.insert, ("facts", ""), text="More.")]
-        (proposal,) = db.run(proposals.create_proposals, author, **where, changes=changes, reason="Clearer.")
-        reserved = scenario.sign(
-            0, "approve_with_reservation", reservation={"section_id": "law", "text": "No."}
-        )
-        ids = {"round_id": view.id, "reservation_id": reserved.signoff.reservation.id}
-        app.config["WTF_CSRF_ENABLED"] = False
-        staff = client_of(app, scenario.staff)
-        for path, field in (
-            (f"/comments/{comment.id}/answer", "text"),
-            (f"/comments/{comment.id}/moderate", "reason"),
-            (f"/proposals/{proposal.id}/moderate", "reason"),
-            (f"/proposals/{proposal.id}/decline", "reason"),
-            (app.url_map.bind("").build("status.answer", ids), "answer"),
-            (f"/rounds/{view.id}/cancel", "reason"),
-        ):
-            page = staff.post(path, data={field: text, "audience": "participants"}).text
-            assert "Keep and continue" in page
-            form = lxml.html.fromstring(page).xpath("//form[@action=$path]", path=path)[0]
-            assert form.fields[field] == text
-            assert staff.post(path, data={**dict(form.form_values()), field: "No."}).status_code == 303
+def test_rejected_reason_stays_in_its_form(app, make_scenario):
+    scenario, text = make_scenario(6, officers=1, at=datetime.now(UTC)), "Company 1, Inc. disagrees."
+    view = scenario.open(deadline=scenario.staff.at + timedelta(days=3))
+    scenario.sign(1, consents={**CONSENTS, "naming": "unnamed"})
+    rules = {"campaign_id": scenario.campaign_id, "shared": SharingMode.moderated, "named": False}
+    db.run(policy.set_discussion_rules, scenario.staff, **rules)
+    author = scenario.signatories[scenario.member_ids[0]]
+    where = {"revision_id": view.revision_id, "language": "en", "audience": Audience.participants}
+    comment = db.run(add_comment, author, **where, location=("", ""), quote="", text="Why?")
+    changes = [TextChange(ChangeKind.insert, ("facts", ""), text="More.")]
+    (proposal,) = db.run(proposals.create_proposals, author, **where, changes=changes, reason="Clearer.")
+    reserved = scenario.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "No."})
+    ids = {"round_id": view.id, "reservation_id": reserved.signoff.reservation.id}
+    app.config["WTF_CSRF_ENABLED"] = False
+    staff = client_of(app, scenario.staff)
+    for path, field in (
+        (f"/comments/{comment.id}/answer", "text"),
+        (f"/comments/{comment.id}/moderate", "reason"),
+        (f"/proposals/{proposal.id}/moderate", "reason"),
+        (f"/proposals/{proposal.id}/decline", "reason"),
+        (app.url_map.bind("").build("status.answer", ids), "answer"),
+        (f"/rounds/{view.id}/cancel", "reason"),
+    ):
+        page = staff.post(path, data={field: text, "audience": "participants"}).text
+        assert "Keep and continue" in page
+        form = lxml.html.fromstring(page).xpath("//form[@action=$path]", path=path)[0]
+        assert form.fields[field] == text
+        assert staff.post(path, data={**dict(form.form_values()), field: "No."}).status_code == 303
 
 
 @pytest.mark.integration
 @pytest.mark.usefixtures("layout_9")
-def test_staff_can_hide_a_revision_note_and_a_bundled_exhibit_with_a_removed_name(
-    tmp_path, database, make_scenario
-):
-    with small_app(tmp_path, database) as app:
-        scenario, installation, text = (
-            make_scenario(6, officers=1),
-            app.extensions["rensho-installation"],
-            "By Company 2, Inc.",
-        )
-        details = {"title": {"en": text}, "captured_at": AT, "data": b"clip", "file_name": "clip.mp4"}
-        db.run(
-            evidence.add_exhibit,
-            scenario.staff,
-            campaign_id=scenario.campaign_id,
-            files=installation.files,
-            **details,
-        )
-        issued = IssuedLetterFixture(scenario, installation)
-        document = db.fetch(load_revision, issued.round.revision_id).document
-        letter = db.run(create_follow_up_letter, scenario.staff, letter_id=scenario.letter_id, text=document)
-        scenario.letter_id, member = letter.id, issued.member(0)
-        scenario.publish(text)
+def test_staff_can_hide_a_revision_note_and_a_bundled_exhibit_with_a_removed_name(app, make_scenario):
+    scenario, installation, text = (
+        make_scenario(6, officers=1),
+        app.extensions["rensho-installation"],
+        "By Company 2, Inc.",
+    )
+    details = {"title": {"en": text}, "captured_at": AT, "data": b"clip", "file_name": "clip.mp4"}
+    db.run(
+        evidence.add_exhibit,
+        scenario.staff,
+        campaign_id=scenario.campaign_id,
+        files=installation.files,
+        **details,
+    )
+    issued = IssuedLetterFixture(scenario, installation)
+    document = db.fetch(load_revision, issued.round.revision_id).document
+    letter = db.run(create_follow_up_letter, scenario.staff, letter_id=scenario.letter_id, text=document)
+    scenario.letter_id, member = letter.id, issued.member(0)
+    scenario.publish(text)
 
-        def find_shared():
-            paths = db.read(_collect_member_files, member, issued.letter, installation)
-            page = client_of(app, member).get(f"/drafts/{letter.id}", follow_redirects=True)
-            assert page.status_code == 200
-            return text in page.text, any(path.endswith(".mp4") for path in paths)
+    def find_shared():
+        paths = db.read(_collect_member_files, member, issued.letter, installation)
+        page = client_of(app, member).get(f"/drafts/{letter.id}", follow_redirects=True)
+        assert page.status_code == 200
+        return text in page.text, any(path.endswith(".mp4") for path in paths)
 
-        assert find_shared() == (True, True)
-        issued.run(supplements.withdraw_name, issued.member(2))
-        hide_texts(issued)
-        assert find_shared() == (False, False)
+    assert find_shared() == (True, True)
+    issued.run(supplements.withdraw_name, issued.member(2))
+    hide_texts(issued)
+    assert find_shared() == (False, False)
 
 
 @pytest.mark.integration
-def test_api_client_keeps_a_passage_with_a_header(tmp_path, database):
-    with small_app(tmp_path, database) as app:
-        case = Campaign(app)
-        case.vote()
-        token = db.run(
-            create_token, case.staff, name="CRM", valid_for=timedelta(days=1), scopes=[Scope.rounds_write]
-        )
-        path, headers = (
-            f"/api/v1/rounds/{case.scenario.round.id}/cancel",
-            {"Authorization": f"Bearer {token.secret}"},
-        )
-        cancel = partial(app.test_client().post, path, json={"reason": "Company 1, Inc. objects."})
-        (problem,) = cancel(headers=headers).json["problems"]
-        assert cancel(headers=headers | {"Keep-Passages": problem["keep"]}).status_code == 200
+def test_api_client_keeps_a_passage_with_a_header(app):
+    case = Campaign(app)
+    case.vote()
+    token = db.run(
+        create_token, case.staff, name="CRM", valid_for=timedelta(days=1), scopes=[Scope.rounds_write]
+    )
+    path, headers = (
+        f"/api/v1/rounds/{case.scenario.round.id}/cancel",
+        {"Authorization": f"Bearer {token.secret}"},
+    )
+    cancel = partial(app.test_client().post, path, json={"reason": "Company 1, Inc. objects."})
+    (problem,) = cancel(headers=headers).json["problems"]
+    assert cancel(headers=headers | {"Keep-Passages": problem["keep"]}).status_code == 200
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("kind", ["printed", "recipient only", "added later"])
 @pytest.mark.usefixtures("layout_9")
 def test_exhibits_are_hidden_alike_for_unnamed_and_silent_companies(tmp_path, database, kind):
-    with small_app(tmp_path, database) as app:
-        case = Campaign(app)
-        case.list_works(2, "Harbour Lights")
+    app = create_test_app(tmp_path)
+    case = Campaign(app)
+    case.list_works(2, "Harbour Lights")
 
-        def add_exhibits():
-            for title in (*(f"A film by Company {n}, Inc." for n in range(3)), "From “Harbour Lights”"):
-                case.add_exhibit(title)
-                added = db.fetch(evidence.load_exhibits, case.scenario.campaign_id)[-1]
-                db.run(
-                    evidence.edit_exhibit,
-                    case.staff,
-                    exhibit_id=added.id,
-                    addressee_only=kind == "recipient only",
-                )
+    def add_exhibits():
+        for title in (*(f"A film by Company {n}, Inc." for n in range(3)), "From “Harbour Lights”"):
+            case.add_exhibit(title)
+            added = db.fetch(evidence.load_exhibits, case.scenario.campaign_id)[-1]
+            db.run(
+                evidence.edit_exhibit,
+                case.staff,
+                exhibit_id=added.id,
+                addressee_only=kind == "recipient only",
+            )
 
-        if kind != "added later":
-            add_exhibits()
-        case.vote()
-        case.issue()
-        if kind == "added later":
-            add_exhibits()
-        shown = db.read(evidence.list_exhibits, case.manager(0), campaign_id=case.scenario.campaign_id)
-        assert shown[-1].title["en"] == "A film by Company 0, Inc."
+    if kind != "added later":
+        add_exhibits()
+    case.vote()
+    case.issue()
+    if kind == "added later":
+        add_exhibits()
+    shown = db.read(evidence.list_exhibits, case.manager(0), campaign_id=case.scenario.campaign_id)
+    assert shown[-1].title["en"] == "A film by Company 0, Inc."
 
 
 @pytest.mark.integration
 @pytest.mark.usefixtures("layout_9")
-def test_follow_up_restores_the_exhibits_that_no_longer_have_a_secret(tmp_path, database):
-    with small_app(tmp_path, database) as app:
-        case = Campaign(app)
-        for n in (1, 2):
-            case.add_exhibit(f"Film {n}", file_name=f"Company {n}, Inc. clip.txt")
-            case.add_exhibit(f"Film by Company {n}, Inc.", addressee_only=True)
+def test_follow_up_restores_the_exhibits_that_no_longer_have_a_secret(app):
+    case = Campaign(app)
+    for n in (1, 2):
+        case.add_exhibit(f"Film {n}", file_name=f"Company {n}, Inc. clip.txt")
+        case.add_exhibit(f"Film by Company {n}, Inc.", addressee_only=True)
 
-        def issue_and_list_shown():
-            case.issue()
-            shown = db.read(evidence.list_exhibits, case.manager(0), campaign_id=case.scenario.campaign_id)
-            return [view.title["en"] for view in shown if view.title["en"].startswith("Film")]
+    def issue_and_list_shown():
+        case.issue()
+        shown = db.read(evidence.list_exhibits, case.manager(0), campaign_id=case.scenario.campaign_id)
+        return [view.title["en"] for view in shown if view.title["en"].startswith("Film")]
 
-        case.vote()
-        assert issue_and_list_shown() == []
-        case.draft_follow_up("We write again.")
-        case.vote()
-        case.scenario.sign(2)
-        assert issue_and_list_shown() == ["Film 2", "Film by Company 2, Inc."]
+    case.vote()
+    assert issue_and_list_shown() == []
+    case.draft_follow_up("We write again.")
+    case.vote()
+    case.scenario.sign(2)
+    assert issue_and_list_shown() == ["Film 2", "Film by Company 2, Inc."]
 
 
 @pytest.mark.variation
 @pytest.mark.usefixtures("layout_9")
-def test_sealing_does_not_hide_exhibits_that_staff_shared(tmp_path, database):
-    with small_app(tmp_path, database) as app:
-        case = Campaign(app)
-        campaign_id = case.scenario.campaign_id
-        titles = {f"A film by Company {n}, Inc." for n in (1, 2)}
-        for title in sorted(titles):
-            case.add_exhibit(title)
-        case.vote()
-        case.issue()
+def test_sealing_does_not_hide_exhibits_that_staff_shared(app):
+    case = Campaign(app)
+    campaign_id = case.scenario.campaign_id
+    titles = {f"A film by Company {n}, Inc." for n in (1, 2)}
+    for title in sorted(titles):
+        case.add_exhibit(title)
+    case.vote()
+    case.issue()
 
-        def list_shown():
-            shown = db.read(evidence.list_exhibits, case.manager(0), campaign_id=campaign_id)
-            return titles & {view.title.get("en") for view in shown}
+    def list_shown():
+        shown = db.read(evidence.list_exhibits, case.manager(0), campaign_id=campaign_id)
+        return titles & {view.title.get("en") for view in shown}
 
-        def hide_as_when_sealing(session, _actor):
-            frozen = [vars(view) for view in evidence.load_exhibits(session, campaign_id)]
-            public = [exhibit["file_name"] for exhibit in frozen]
-            evidence.hide_omitted_exhibits(session, campaign_id, frozen, public)
+    def hide_as_when_sealing(session, _actor):
+        frozen = [vars(view) for view in evidence.load_exhibits(session, campaign_id)]
+        public = [exhibit["file_name"] for exhibit in frozen]
+        evidence.hide_omitted_exhibits(session, campaign_id, frozen, public)
 
-        assert not list_shown()
-        for item in db.read(text_review.list_texts_to_check, case.staff, campaign_id=campaign_id):
-            actor = replace(case.staff, kept_passages=frozenset(one.digest for one in item.problems))
-            db.run(
-                text_review.set_text_shared,
-                actor,
-                campaign_id=campaign_id,
-                digest=item.text.digest,
-                is_shared=True,
-            )
-        assert list_shown() == titles
-        db.run(hide_as_when_sealing, case.staff)
-        assert list_shown() == titles
+    assert not list_shown()
+    for item in db.read(text_review.list_texts_to_check, case.staff, campaign_id=campaign_id):
+        actor = replace(case.staff, kept_passages=frozenset(one.digest for one in item.problems))
+        db.run(
+            text_review.set_text_shared,
+            actor,
+            campaign_id=campaign_id,
+            digest=item.text.digest,
+            is_shared=True,
+        )
+    assert list_shown() == titles
+    db.run(hide_as_when_sealing, case.staff)
+    assert list_shown() == titles

@@ -10,11 +10,11 @@ import pytest
 from portal import db
 from portal.letters import service as letters
 from portal.letters.current_copy import choose_copy_kind
-from tests.application.small_app import client_of
-from tests.letters.register.issued import issue_letter
-from tests.lib.pdf.poppler import extract_pdf_text
-from tests.signoffs.requests.helpers import client_with, start_code_session
+from tests.support.app import client_of
 from tests.support.disclosure import Campaign
+from tests.support.letters.issued import issue_letter
+from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.signoffs.requests import client_with, start_code_session
 from tests.support.verification import verify_bytes
 
 WORKS, EXHIBITS = {"schedule": {"works": 2}}, {"exhibits": [{"number": 1, "title": {"en": "Survey"}}]}

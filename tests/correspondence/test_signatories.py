@@ -11,7 +11,7 @@ from portal.letters import service as letters
 from portal.letters import supplements
 from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
-from tests.application.small_app import client_of
+from tests.support.app import client_of
 from tests.support.queued_mail import list_mail
 
 

@@ -28,14 +28,14 @@ from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message, MessageState
 from portal.sending.drafts import create_letter
 from portal.signoffs.rounds.closing import cancel_round
-from tests.application.small_app import client_of
-from tests.signoffs.requests.helpers import EMAIL, open_vote, send_request
-from tests.signoffs.scenario import CONSENTS
+from tests.support.app import client_of
 from tests.support.queued_mail import list_mail
+from tests.support.scenario import CONSENTS
 from tests.support.scenarios.mixed_signers import send_to_mixed_signers
 from tests.support.scenarios.office import LETTER
 from tests.support.scenarios.sign_on_desk import Desk
 from tests.support.scenarios.unticking import FOUR, Unticking
+from tests.support.signoffs.requests import EMAIL, open_vote, send_request
 
 TEXTS = {"en": "We meet on Monday.", "ja": "月曜日に会合を開きます。"}
 

@@ -12,11 +12,11 @@ from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.lists.service import replace_rows
 from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.service import submit_list
-from tests.correspondence.issued_letter import IssuedLetterFixture
 from tests.letters.list_checks import record_check
-from tests.letters.world import open_test_installation
-from tests.lib.pdf.poppler import extract_pdf_text
-from tests.signoffs.scenario import build_scenario
+from tests.support.correspondence.issued_letter import IssuedLetterFixture
+from tests.support.installations import open_test_installation
+from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.scenario import build_scenario
 
 pytestmark = pytest.mark.integration
 

@@ -18,12 +18,12 @@ from portal.letters.verification import service as verification
 from portal.people import member_merge
 from portal.signoffs.rounds.queries import get_roll
 from portal.status.progress import get_campaign_status
-from tests.application.rows import insert
-from tests.application.small_app import client_of, submit
-from tests.correspondence.issued_letter import IssuedLetterFixture
-from tests.letters.world import open_test_installation
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
-from tests.signoffs.scenario import AT, DEADLINE
+from tests.support.app import client_of, submit
+from tests.support.correspondence.issued_letter import IssuedLetterFixture
+from tests.support.installations import open_test_installation
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.rows import insert
+from tests.support.scenario import AT, DEADLINE
 
 
 def list_roll_members(scenario):

@@ -14,7 +14,6 @@ from portal.correspondence import text_review, text_upgrade
 from portal.drafting.discussion.comments import add_comment
 from portal.drafting.visibility import Audience
 from portal.evidence import service as evidence
-from tests.application.small_app import small_app
 from tests.support.disclosure import HIDDEN, Campaign
 from tests.support.queued_mail import list_mail
 
@@ -22,13 +21,12 @@ pytestmark = pytest.mark.variation
 
 
 @pytest.fixture
-def case(tmp_path, database):
+def case(app):
     """The second company will withhold “Bloom”, and the third, which lists “Frost”, will not answer."""
-    with small_app(tmp_path, database) as app:
-        case = Campaign(app)
-        case.list_works(1, "Bloom")
-        case.list_works(2, "Frost")
-        yield case
+    case = Campaign(app)
+    case.list_works(1, "Bloom")
+    case.list_works(2, "Frost")
+    return case
 
 
 def list_texts(scenario):

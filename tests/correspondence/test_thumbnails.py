@@ -4,7 +4,7 @@ import pytest
 
 from portal.letters import service as letters
 from portal.letters import supplements
-from tests.application.small_app import client_of
+from tests.support.app import client_of
 
 
 @pytest.mark.integration

@@ -8,21 +8,16 @@ from flask import Flask
 from portal import db
 from portal.correspondence.models import DeliveryChannel
 from portal.correspondence.service import prepare_delivery
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_with_new_seat, submit
-from tests.correspondence.conftest import (
+from tests.support.app import client_with_new_seat, submit
+from tests.support.correspondence.buttons import press
+from tests.support.correspondence.publication import publish
+from tests.support.correspondence.rows import (
     PROJECTION,
     SEALED,
     CorrespondenceFixture,
     create_correspondence_fixture,
 )
-from tests.support.correspondence.buttons import press
-from tests.support.correspondence.publication import publish
-
-
-@pytest.fixture
-def scenario(app: Flask) -> CorrespondenceFixture:
-    return create_correspondence_fixture()
+from tests.support.html_checks import page, text_of
 
 
 def page_text(response) -> str:
@@ -31,12 +26,17 @@ def page_text(response) -> str:
 
 
 def test_member_sees_confirmed_delivery_and_proof_but_not_staff_details(
-    app: Flask, scenario: CorrespondenceFixture
+    app: Flask, correspondence_rows: CorrespondenceFixture
 ) -> None:
-    staff, signer = client_with_new_seat(app, scenario.staff), client_with_new_seat(app, scenario.one)
-    url = f"/campaigns/{scenario.campaign_id}/correspondence"
+    staff, signer = (
+        client_with_new_seat(app, correspondence_rows.staff),
+        client_with_new_seat(app, correspondence_rows.one),
+    )
+    url = f"/campaigns/{correspondence_rows.campaign_id}/correspondence"
     assert "has not been sent to its recipient yet" in page_text(staff.get(url))
-    delivery = _prepare_delivery(scenario, DeliveryChannel.courier, "1 Example Street", note="by Hanako")
+    delivery = _prepare_delivery(
+        correspondence_rows, DeliveryChannel.courier, "1 Example Street", note="by Hanako"
+    )
     assert "Prepared" in page_text(staff.get(delivery))
     assert (
         submit(
@@ -65,12 +65,15 @@ def test_member_sees_confirmed_delivery_and_proof_but_not_staff_details(
 
 
 def test_response_form_needs_every_assessment_and_member_sees_them(
-    app: Flask, scenario: CorrespondenceFixture
+    app: Flask, correspondence_rows: CorrespondenceFixture
 ) -> None:
-    staff, signer = client_with_new_seat(app, scenario.staff), client_with_new_seat(app, scenario.one)
-    url = f"/campaigns/{scenario.campaign_id}/correspondence"
+    staff, signer = (
+        client_with_new_seat(app, correspondence_rows.staff),
+        client_with_new_seat(app, correspondence_rows.one),
+    )
+    url = f"/campaigns/{correspondence_rows.campaign_id}/correspondence"
 
-    form_path = f"/issues/{scenario.issue_id}/responses/new"
+    form_path = f"/issues/{correspondence_rows.issue_id}/responses/new"
     fields = {"received_at": "2026-12-03T10:00", "from_text": "Prompt Pictures", "summary": "In part."}
     assert submit(staff, form_path, **fields, demand_1="partly").status_code == 422
     assert submit(staff, form_path, **fields, demand_1="partly", demand_2="refused").status_code == 303
@@ -87,9 +90,11 @@ def _prepare_delivery(
     return f"/deliveries/{db.run(prepare_delivery, scenario.staff, issue_id=scenario.issue_id, **details).id}"
 
 
-def test_failed_delivery_page_has_date_of_failure_label(app: Flask, scenario: CorrespondenceFixture) -> None:
-    staff = client_with_new_seat(app, scenario.staff)
-    delivery = _prepare_delivery(scenario, DeliveryChannel.email, "x")
+def test_failed_delivery_page_has_date_of_failure_label(
+    app: Flask, correspondence_rows: CorrespondenceFixture
+) -> None:
+    staff = client_with_new_seat(app, correspondence_rows.staff)
+    delivery = _prepare_delivery(correspondence_rows, DeliveryChannel.email, "x")
     submit(staff, f"{delivery}/dispatch", on=delivery, at="2026-12-01T10:00", tracking="1")
     assert (
         submit(staff, f"{delivery}/fail", on=delivery, at="2026-12-01T11:00", note="Returned.").status_code
@@ -99,17 +104,20 @@ def test_failed_delivery_page_has_date_of_failure_label(app: Flask, scenario: Co
 
 
 def test_inquiry_page_shows_the_answer_and_is_hidden_from_other_members(
-    app: Flask, scenario: CorrespondenceFixture
+    app: Flask, correspondence_rows: CorrespondenceFixture
 ) -> None:
     staff, author, other = (
-        client_with_new_seat(app, actor) for actor in (scenario.staff, scenario.one, scenario.other)
+        client_with_new_seat(app, actor)
+        for actor in (correspondence_rows.staff, correspondence_rows.one, correspondence_rows.other)
     )
-    form_path = f"/campaigns/{scenario.campaign_id}/inquiries/new"
+    form_path = f"/campaigns/{correspondence_rows.campaign_id}/inquiries/new"
     assert submit(author, form_path, text="Our hero.", url="javascript:alert(1)").status_code == 422
     created = submit(author, form_path, text="Our hero.", url="https://video.example/1")
     url = created.headers["Location"]
     assert other.get(url).status_code == 404
-    assert "Our hero." not in page_text(other.get(f"/campaigns/{scenario.campaign_id}/correspondence"))
+    assert "Our hero." not in page_text(
+        other.get(f"/campaigns/{correspondence_rows.campaign_id}/correspondence")
+    )
     assert submit(staff, f"{url}/forward", on=url).status_code == 303
     assert submit(staff, f"{url}/answer", on=url, answer="").status_code == 422
     assert submit(staff, f"{url}/answer", on=url, answer="They removed it.").status_code == 303
@@ -119,18 +127,18 @@ def test_inquiry_page_shows_the_answer_and_is_hidden_from_other_members(
 @pytest.mark.variation
 @pytest.mark.parametrize("who", ["declined", "stranger"])
 def test_correspondence_pages_return_404_to_non_participants(
-    app: Flask, scenario: CorrespondenceFixture, who: str
+    app: Flask, correspondence_rows: CorrespondenceFixture, who: str
 ) -> None:
-    client = client_with_new_seat(app, getattr(scenario, who))
-    assert client.get(f"/campaigns/{scenario.campaign_id}/correspondence").status_code == 404
-    assert client.get(f"/campaigns/{scenario.campaign_id}/inquiries/new").status_code == 404
+    client = client_with_new_seat(app, getattr(correspondence_rows, who))
+    assert client.get(f"/campaigns/{correspondence_rows.campaign_id}/correspondence").status_code == 404
+    assert client.get(f"/campaigns/{correspondence_rows.campaign_id}/inquiries/new").status_code == 404
 
 
 # --- published letters ----------------------------------------------------------------------------
 
 
 def test_unpublished_letter_is_not_listed_and_returns_404(
-    app: Flask, scenario: CorrespondenceFixture
+    app: Flask, correspondence_rows: CorrespondenceFixture
 ) -> None:
     anonymous = app.test_client()
     assert "No letters have been published yet." in page_text(anonymous.get("/letters"))
@@ -140,9 +148,9 @@ def test_unpublished_letter_is_not_listed_and_returns_404(
 
 @pytest.mark.variation
 def test_published_letter_is_public_in_both_languages_and_as_pdf(
-    app: Flask, scenario: CorrespondenceFixture
+    app: Flask, correspondence_rows: CorrespondenceFixture
 ) -> None:
-    publish(app, scenario)
+    publish(app, correspondence_rows)
     anonymous = app.test_client()
     assert "ABC-2026-0001" in page_text(anonymous.get("/letters"))
     english = anonymous.get("/letters/ABC-2026-0001?in=en")
@@ -163,9 +171,9 @@ def test_published_letter_is_public_in_both_languages_and_as_pdf(
 
 
 def test_public_page_of_a_withdrawn_letter_shows_the_reason(
-    app: Flask, scenario: CorrespondenceFixture
+    app: Flask, correspondence_rows: CorrespondenceFixture
 ) -> None:
-    publish(app, scenario, "withdrawn", "A name was wrong.")
+    publish(app, correspondence_rows, "withdrawn", "A name was wrong.")
     anonymous = app.test_client()
     text = page_text(anonymous.get("/letters/ABC-2026-0001"))
     assert "This letter has been withdrawn." in text

@@ -14,8 +14,8 @@ from portal.correspondence.dto import Attachment
 from portal.correspondence.inquiries import answer_inquiry, get_inquiry_exhibits, raise_inquiry
 from portal.correspondence.models import DeliveryChannel, MemberAccess
 from portal.correspondence.visibility import set_member_access
-from tests.correspondence.conftest import AT
 from tests.support.correspondence.files import share_file
+from tests.support.correspondence.rows import AT
 
 FILE = Attachment("file.pdf", digest_bytes(b"file"))
 
@@ -31,11 +31,11 @@ def dispatch(scenario, **evidence):
     return db.run(service.dispatch_delivery, scenario.staff, delivery_id=delivery.id, at=AT, **evidence)
 
 
-def test_dispatch_requires_a_tracking_number_or_a_slip(scenario):
+def test_dispatch_requires_a_tracking_number_or_a_slip(correspondence_rows):
     with pytest.raises(ValidationError):
-        dispatch(scenario, tracking=" ")
-    delivery = dispatch(scenario, slip=FILE)
-    assert (delivery.slip, delivery.dispatched_by) == (FILE, scenario.staff.person_id)
+        dispatch(correspondence_rows, tracking=" ")
+    delivery = dispatch(correspondence_rows, slip=FILE)
+    assert (delivery.slip, delivery.dispatched_by) == (FILE, correspondence_rows.staff.person_id)
 
 
 @pytest.mark.parametrize(
@@ -47,12 +47,14 @@ def test_dispatch_requires_a_tracking_number_or_a_slip(scenario):
         (MemberAccess.summaries, (1,), [None, FILE]),
     ],
 )
-def test_member_access_setting_controls_visible_deliveries_and_responses(scenario, access, shared, files):
-    delivery = dispatch(scenario, slip=FILE)
+def test_member_access_setting_controls_visible_deliveries_and_responses(
+    correspondence_rows, access, shared, files
+):
+    delivery = dispatch(correspondence_rows, slip=FILE)
     response = db.run(
         service.record_response,
-        scenario.staff,
-        issue_id=scenario.issue_id,
+        correspondence_rows.staff,
+        issue_id=correspondence_rows.issue_id,
         received_at=AT,
         from_text="X",
         summary="No.",
@@ -60,11 +62,16 @@ def test_member_access_setting_controls_visible_deliveries_and_responses(scenari
         file=FILE,
     )
     for index in shared:
-        share_file(scenario.staff, (delivery, response)[index].id, FILE)
-    db.run(set_member_access, scenario.staff, campaign_id=scenario.campaign_id, member_access=access)
-    for actor, expected in ((scenario.one, files), (scenario.staff, [FILE, FILE])):
+        share_file(correspondence_rows.staff, (delivery, response)[index].id, FILE)
+    db.run(
+        set_member_access,
+        correspondence_rows.staff,
+        campaign_id=correspondence_rows.campaign_id,
+        member_access=access,
+    )
+    for actor, expected in ((correspondence_rows.one, files), (correspondence_rows.staff, [FILE, FILE])):
         (view,) = db.read(
-            service.get_correspondence, actor, campaign_id=scenario.campaign_id, today=AT.date()
+            service.get_correspondence, actor, campaign_id=correspondence_rows.campaign_id, today=AT.date()
         ).issues
         assert [item.slip for item in view.deliveries] + [item.file for item in view.responses] == expected
         assert view.demands[0].assessment is Assessment.refused

@@ -21,10 +21,9 @@ from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.sign_on import supporters
 from portal.web.context import current_actor
-from tests.application.small_app import small_app
-from tests.conftest import make_actor
-from tests.signoffs.scenario import CONSENTS, make_answer
+from tests.support.actors import make_actor
 from tests.support.arguments import make_submitted
+from tests.support.scenario import CONSENTS, make_answer
 from tests.support.scenarios.office import create_office
 
 
@@ -114,9 +113,6 @@ def test_letter_is_issued_with_every_field_at_its_limit(app):
     assert LONGEST_MEMBER["category"] in {line.category for line in roll}
 
 
-def test_forwarded_ip_address_fits_its_columns(tmp_path, sqlite_database):
-    with (
-        small_app(tmp_path, sqlite_database) as app,
-        app.test_request_context(environ_base={"REMOTE_ADDR": "f" * 500}),
-    ):
+def test_forwarded_ip_address_fits_its_columns(app):
+    with app.test_request_context(environ_base={"REMOTE_ADDR": "f" * 500}):
         assert current_actor().address == "f" * 64

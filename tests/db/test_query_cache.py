@@ -8,9 +8,10 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.ids import new_id
 from portal.identity.models import Person
-from tests.application.rows import insert
 from tests.bench.query_counter import count_queries
-from tests.conftest import ON_POSTGRES, make_actor
+from tests.support.actors import make_actor
+from tests.support.databases import ON_POSTGRES
+from tests.support.rows import insert
 
 pytestmark = pytest.mark.both_databases
 

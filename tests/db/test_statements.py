@@ -14,7 +14,7 @@ from portal.core.errors import DatabaseUnreachableError
 from portal.notifications import outbox
 from portal.notifications.models import Message
 from tests.bench.query_counter import count_queries
-from tests.conftest import ON_POSTGRES
+from tests.support.databases import ON_POSTGRES
 
 pytestmark = pytest.mark.both_databases
 

@@ -16,8 +16,8 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound
 from portal.core.ids import new_id
-from tests.application.rows import insert
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
+from tests.support.rows import insert
 
 pytestmark = pytest.mark.both_databases
 

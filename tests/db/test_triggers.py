@@ -17,8 +17,8 @@ from portal.cli.auditor import EVIDENCE_TABLES, IDENTITY_COLUMNS, role_sql
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, DatabaseBusyError, DatabaseUnreachableError
 from portal.models import load_models
-from tests.application.rows import insert
-from tests.conftest import ON_POSTGRES
+from tests.support.databases import ON_POSTGRES
+from tests.support.rows import insert
 from tests.support.servers import free_port
 
 pytestmark = pytest.mark.both_databases

@@ -22,10 +22,11 @@ from portal.works.lists.service import delete_row, get_draft_works, undo_last_ch
 from portal.works.lists.uploads import compare_upload, confirm_upload, save_upload
 from portal.works.submissions.reuse import compare_provided_file, submit_for_member
 from portal.works.submissions.service import submit_list
-from tests.signoffs.scenario import build_scenario
 from tests.support.marked_sheets import build_hidden_columns, build_marked_sheet
 from tests.support.member_import import import_members
 from tests.support.tiers import SOAK
+
+pytestmark = pytest.mark.scenario(stub_lists=False)
 
 MARKS = st.sampled_from(["", "hidden", "struck"])
 TITLES = st.sampled_from(["Moon Harbour", "Silver Kite", "Unannounced Sequel", "Tide"])
@@ -45,11 +46,6 @@ MEMBER_SHEETS = st.lists(
     unique_by=lambda row: row[1:],
 )
 EXAMPLES = settings(max_examples=300 if SOAK else 3)
-
-
-@pytest.fixture
-def scenario(database):
-    return build_scenario()
 
 
 @pytest.fixture

@@ -5,7 +5,6 @@ from datetime import timedelta
 import pytest
 
 from portal.api.openapi import build_openapi_document
-from tests.api.conftest import api, portal, shared_app  # noqa: F401 - fixtures
 from tests.api.scenario import list_path_values, now
 
 DOCUMENT = build_openapi_document()
@@ -112,7 +111,7 @@ class Resource:
 
 
 @pytest.fixture
-def fill(api):  # noqa: F811
+def fill(api):
     return lambda name: Resource(api, name)
 
 

@@ -10,7 +10,7 @@ from portal.works.fields.work import WorkRow
 from portal.works.formats.spreadsheet import WorksImportOptions, read_works_file
 from portal.works.lists.service import delete_row, get_draft_works, get_works_list, save_row
 from portal.works.lists.uploads import compare_upload, confirm_upload, save_upload
-from tests.signoffs.scenario import build_scenario
+from tests.support.scenario import build_scenario
 
 FLOOD, DROUGHT, ISBN = "Harbour Saga: The Flood", "Harbour Saga: The Drought", "9780306406157"
 

@@ -21,9 +21,9 @@ from portal.jobs.queue import enqueue_job
 from portal.members.registry.service import set_association
 from portal.members.seats.service import add_seat
 from portal.ops.monitoring.views import hold_requests_until_migrated
-from tests.cli.runner import build_environment
-from tests.identity.pages import small_app
-from tests.ops.backup.conftest import stamp_head_revision
+from tests.support.app import create_test_app
+from tests.support.cli.runner import build_environment
+from tests.support.databases import stamp_revision
 from tests.support.sessions import client_for
 
 
@@ -64,14 +64,14 @@ def test_missing_or_outdated_catalogue_is_compiled(tmp_path):
 
 def test_pages_give_a_command_until_the_database_is_migrated(sqlite_database, tmp_path, monkeypatch, caplog):
     monkeypatch.setenv("PATH", "")
-    app = small_app(tmp_path)
+    app = create_test_app(tmp_path)
     hold_requests_until_migrated(app)
     client = app.test_client()
     for response in (client.get("/"), client.post("/sign-in")):
         assert response.status_code == 503
         assert "-m portal up" in response.text
     assert caplog.text.count("-m portal up") == 1
-    stamp_head_revision(sqlite_database)
+    stamp_revision(sqlite_database)
     assert "-m portal init" in client.get("/").text
     monkeypatch.setattr(db, "is_schema_behind", lambda _: pytest.fail("checked again"))
     assert client.get("/").status_code == 200
@@ -91,7 +91,7 @@ def test_staff_are_told_when_no_worker_is_running(sqlite_database, tmp_path):
     db.run(set_association, actor, code="FCA", names={"en": "FCA"}, address={}, contact="a@fca.example")
     person = db.run(create_person, actor, email="a@fca.example", name="Aya", language="en")
     seat = db.run(add_seat, actor, person_id=person.id, member_id=None, roles=[Role.officer])
-    client = client_for(small_app(tmp_path), person.id, seat.id)
+    client = client_for(create_test_app(tmp_path), person.id, seat.id)
     assert "worker is running" not in client.get("/").text
     db.run(
         lambda session, actor: enqueue_job(session, "test", "test", {}, actor.at - timedelta(hours=1)), actor

@@ -32,9 +32,9 @@ from tests.deploy.container_image import (
     run_program,
 )
 from tests.deploy.container_runner import Deployment
+from tests.journeys.journey import Journey
 from tests.support.audit.wishes import Wishes
 from tests.support.proxies import running_proxies
-from tests.support.scenarios.browser_journey import Journey
 from tests.support.servers import RunningPortal, free_port, launch_browser
 from tests.support.tiers import PATIENCE
 

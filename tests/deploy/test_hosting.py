@@ -11,11 +11,11 @@ from playwright.sync_api import Browser
 from portal import db
 from portal.config.environment import from_environment
 from portal.config.variables import InvalidSettingError
-from tests.cli.runner import build_environment, run_command
-from tests.identity.pages import small_app
+from tests.journeys.journey import Journey
+from tests.support.app import create_test_app
 from tests.support.audit.wishes import Wishes
+from tests.support.cli.runner import build_environment, run_command
 from tests.support.proxies import running_proxies
-from tests.support.scenarios.browser_journey import Journey
 from tests.support.servers import RunningPortal, free_port, launch_browser, running_server
 
 SIGNER = "aiko@harbour.example"
@@ -116,14 +116,14 @@ def test_lost_keys_are_named_and_restoring_them_helps(tmp_path: Path):
 
 @pytest.mark.parametrize(("name", "status"), [("empty.db", 503), ("unreachable/folder.db", 200)])
 def test_health_check_fails_only_on_an_unmigrated_database(sqlite_database, tmp_path: Path, name, status):
-    client = small_app(tmp_path).test_client()
+    client = create_test_app(tmp_path).test_client()
     db.set_database(db.Database(f"sqlite:///{tmp_path / name}"))
     assert client.get("/healthz").status_code == status
     db.get_database().dispose()
 
 
 def test_former_host_redirects_once_to_the_same_path_at_the_base_url(sqlite_database, tmp_path: Path):
-    client = small_app(tmp_path, base_url="https://new.example").test_client()
+    client = create_test_app(tmp_path, base_url="https://new.example").test_client()
     for path in ("/verify/FCA-1", "/verify?reference=a%26b", "/%40other.example", "/%5Cother.example/%3F"):
         response = client.get(path, base_url="https://old.example")
         assert response.location == f"https://new.example{path}{'&' if '?' in path else '?'}moved=1"
@@ -135,7 +135,7 @@ def test_former_host_redirects_once_to_the_same_path_at_the_base_url(sqlite_data
 @pytest.mark.variation
 @pytest.mark.parametrize(("trusted", "warnings"), [(0, 1), (1, 1), (2, 0), (3, 1)])
 def test_wrong_proxy_count_is_logged_once(sqlite_database, tmp_path: Path, caplog, trusted, warnings):
-    client = small_app(tmp_path, trusted_proxies=trusted).test_client()
+    client = create_test_app(tmp_path, trusted_proxies=trusted).test_client()
     client.get("/healthz", headers={"X-Forwarded-For": "192.0.2.1"})
     for _ in range(2):
         client.get("/sign-in", headers={"X-Forwarded-For": "198.51.100.1, 203.0.113.9"})

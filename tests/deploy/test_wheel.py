@@ -12,8 +12,8 @@ from urllib.request import Request, urlopen
 import pytest
 
 from portal.config.settings import ROOT
-from tests.cli.runner import build_environment
 from tests.rehearsal.files import EDITIONS, write_inputs
+from tests.support.cli.runner import build_environment
 from tests.support.servers import free_port, running_server
 from tests.support.tiers import SOAK
 

@@ -21,11 +21,12 @@ from portal.document.edits import ChangeKind, TextChange
 from portal.drafting import visibility
 from portal.drafting.discussion import comments, decisions, policy, proposals
 from portal.drafting.visibility import Audience, SharingMode
-from tests.application.rows import insert
-from tests.application.small_app import client_of, client_with_new_seat, small_app
-from tests.conftest import make_actor
-from tests.lib.pdf.poppler import extract_pdf_text
-from tests.signoffs.scenario import DUE, LATER, build_scenario
+from tests.support.actors import make_actor
+from tests.support.app import client_of, client_with_new_seat, create_test_app
+from tests.support.databases import use_sqlite_copy
+from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.rows import insert
+from tests.support.scenario import DUE, LATER, build_scenario
 from tests.support.scenarios.comments import (
     get_latest_revision,
     get_passage,
@@ -144,7 +145,9 @@ def create_outsider():
 
 @pytest.fixture(scope="module")
 def planted(tmp_path_factory, sqlite_template):
-    with small_app(tmp_path_factory.mktemp("said"), sqlite_template) as app:
+    folder = tmp_path_factory.mktemp("said")
+    with use_sqlite_copy(sqlite_template, folder):
+        app = create_test_app(folder)
         yield CanaryApp(app)
 
 

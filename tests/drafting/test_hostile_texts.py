@@ -26,15 +26,18 @@ from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.notifications.content.rendering import render_email
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_of
-from tests.lib.pdf.examples import make_sample_letter
-from tests.lib.pdf.poppler import extract_pdf_pages
-from tests.signoffs.scenario import SignoffScenario, build_scenario
+from tests.support.app import client_of
+from tests.support.html_checks import page, text_of
 from tests.support.letters.printed_text import strip_headers_and_footers
+from tests.support.pdf.examples import make_sample_letter
+from tests.support.pdf.poppler import extract_pdf_pages
+from tests.support.scenario import SignoffScenario
 from tests.support.scenarios.editor_form import get_form_fields
 
-pytestmark = pytest.mark.hostile("a text that is more than its words")
+pytestmark = [
+    pytest.mark.hostile("a text that is more than its words"),
+    pytest.mark.scenario(count=2, stub_lists=False),
+]
 
 HARMLESS = {
     "one long word": "W" * 4_900,  # First, because a page break could put a footnote inside it.
@@ -86,11 +89,6 @@ def letter_of(texts: Mapping[str, str], subject: str = "A request") -> Document:
         subject=dict.fromkeys(codes, subject),
         sections=dict.fromkeys(codes, (section,)),
     )
-
-
-@pytest.fixture
-def scenario(app: Flask) -> SignoffScenario:
-    return build_scenario(2)
 
 
 def submit_in_editor(app: Flask, scenario: SignoffScenario, document: Document, **more: str) -> str:

@@ -14,10 +14,10 @@ from portal import db
 from portal.campaigns.service import load_campaign
 from portal.core.errors import Conflict
 from portal.identity.people.service import create_person
-from tests.application.small_app import client_with_new_seat
-from tests.conftest import make_actor
-from tests.drafting.docx.word_editor import WordSimulator
-from tests.signoffs.scenario import STAFF, build_scenario
+from tests.support.actors import make_actor
+from tests.support.app import client_with_new_seat
+from tests.support.drafting.word_editor import WordSimulator
+from tests.support.scenario import STAFF, build_scenario
 from tests.support.scenarios.shared_draft import SharedDraft, read_form
 from tests.support.tiers import SOAK
 

@@ -17,14 +17,11 @@ from portal.drafting.working_copy import StaleTextError
 from portal.members.registry.service import update_association_settings
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
-from tests.conftest import make_actor
-from tests.signoffs.scenario import AT, DUE, EXAMPLE, LATER, build_scenario
+from tests.support.actors import make_actor
 from tests.support.read_confirmations import store_read_confirmation
+from tests.support.scenario import AT, DUE, EXAMPLE, LATER
 
-
-@pytest.fixture
-def scenario(database):
-    return build_scenario(2)
+pytestmark = pytest.mark.scenario(count=2, stub_lists=False)
 
 
 def get_working_copy(scenario):

@@ -14,13 +14,11 @@ from portal.drafting.composition.brief import brief_from_toml
 from portal.drafting.wizard import examples
 from portal.drafting.wizard.service import list_missing_exhibits
 from portal.evidence import service as evidence
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat, submit
 from tests.support.evidence.briefs import compose
-from tests.support.scenarios.evidence_files import add, files, scenario
-from tests.works.sample_lists import make_works_scenario
-
-__all__ = ["files", "scenario"]
+from tests.support.html_checks import page, text_of
+from tests.support.scenarios.evidence_files import add
+from tests.support.works.sample_lists import make_works_scenario
 
 
 def load_exhibits(scenario):
@@ -52,31 +50,31 @@ def submit_form(client, path, **changes):
 
 
 @pytest.mark.variation
-def test_exhibit_takes_its_number_from_the_brief_and_cannot_reuse_one(scenario, files):
-    compose(scenario)
-    assert missing_numbers(scenario) == [1, 2, 3, 4]
-    exhibit = add(scenario, files, number=3)
+def test_exhibit_takes_its_number_from_the_brief_and_cannot_reuse_one(works_scenario, files):
+    compose(works_scenario)
+    assert missing_numbers(works_scenario) == [1, 2, 3, 4]
+    exhibit = add(works_scenario, files, number=3)
     assert exhibit.number == 3
-    assert missing_numbers(scenario) == [1, 2, 4]
+    assert missing_numbers(works_scenario) == [1, 2, 4]
     with pytest.raises(ValidationError, match="Correct 1 error") as error:
-        add(scenario, files, number=3, data=b"another")
+        add(works_scenario, files, number=3, data=b"another")
     assert "already added exhibit 3" in error.value.problems[0].message.render("en")
-    assert add(scenario, files, number=3) == exhibit  # as if the form were submitted twice
-    assert add(scenario, files, data=b"one more").number == 4
+    assert add(works_scenario, files, number=3) == exhibit  # as if the form were submitted twice
+    assert add(works_scenario, files, data=b"one more").number == 4
 
 
-def test_exhibit_file_must_match_the_expected_digest(scenario, files):
+def test_exhibit_file_must_match_the_expected_digest(works_scenario, files):
     with pytest.raises(ValidationError) as error:
-        add(scenario, files, sha256=digest_bytes(b"the capture"))
+        add(works_scenario, files, sha256=digest_bytes(b"the capture"))
     assert [problem.where for problem in error.value.problems] == ["file"]
-    assert add(scenario, files, data=b"the capture", sha256=digest_bytes(b"the capture")).number == 1
+    assert add(works_scenario, files, data=b"the capture", sha256=digest_bytes(b"the capture")).number == 1
 
 
 @pytest.mark.variation
-def test_abandoned_letter_has_no_missing_exhibits(scenario):
-    letter = compose(scenario)
-    db.run(drafting.mark_letter_abandoned, scenario.staff, letter_id=letter.id)
-    assert missing_numbers(scenario) == []
+def test_abandoned_letter_has_no_missing_exhibits(works_scenario):
+    letter = compose(works_scenario)
+    db.run(drafting.mark_letter_abandoned, works_scenario.staff, letter_id=letter.id)
+    assert missing_numbers(works_scenario) == []
 
 
 # --- the page -------------------------------------------------------------------------------------

@@ -4,12 +4,9 @@ import io
 
 import pytest
 
-from tests.application.small_app import submit
-from tests.signoffs.requests.helpers import client_with, latest_token, start_code_session
-from tests.support.sending.fixtures import app, office
+from tests.support.app import submit
 from tests.support.sending.link_visitor import circulate
-
-__all__ = ["app", "office"]
+from tests.support.signoffs.requests import client_with, latest_token, start_code_session
 
 
 @pytest.mark.integration

@@ -13,12 +13,10 @@ from portal.correspondence import text_review
 from portal.evidence import service as evidence
 from portal.evidence.enclosures import EnclosedPdf, UnchosenVersionError, prepare_enclosure
 from portal.letters.preflight.service import check_draft
-from tests.application.small_app import client_of, submit
+from tests.support.app import client_of, submit
 from tests.support.disclosure import HIDDEN, Campaign
 from tests.support.pdf_files import build_pdf, make_covered_pdf, make_pdf, save_pdf
-from tests.support.scenarios.evidence_files import add, files, scenario
-
-__all__ = ["files", "scenario"]
+from tests.support.scenarios.evidence_files import add
 
 PASSAGE = "Company 1, Inc. would cut back."
 
@@ -38,8 +36,8 @@ def make_signed_pdf():
 
 
 @pytest.mark.both_databases
-def test_enclosure_is_cleaned_before_it_is_hashed(scenario, files):
-    exhibit = add(scenario, files, data=make_survey(), file_name="Survey.PDF", captured_at=None)
+def test_enclosure_is_cleaned_before_it_is_hashed(works_scenario, files):
+    exhibit = add(works_scenario, files, data=make_survey(), file_name="Survey.PDF", captured_at=None)
     stored = files.get(exhibit.sha256)
     assert b"Birch" in make_survey()
     assert b"Birch" not in stored
@@ -56,8 +54,8 @@ def test_enclosure_is_cleaned_before_it_is_hashed(scenario, files):
         {"captured_at": None, "file_name": "page.html"},
     ],
 )
-def test_evidence_is_stored_unchanged(scenario, files, details):
-    exhibit = add(scenario, files, **{"data": b"%PDF evidence", "file_name": "page.pdf", **details})
+def test_evidence_is_stored_unchanged(works_scenario, files, details):
+    exhibit = add(works_scenario, files, **{"data": b"%PDF evidence", "file_name": "page.pdf", **details})
     assert (files.get(exhibit.sha256), exhibit.is_enclosure) == (b"%PDF evidence", False)
 
 
@@ -71,9 +69,9 @@ def test_evidence_is_stored_unchanged(scenario, files, details):
         (lambda: b"%PDF-1.7", "could not be cleaned"),
     ],
 )
-def test_staff_must_choose_if_cleaning_could_do_harm(scenario, files, build, reason):
+def test_staff_must_choose_if_cleaning_could_do_harm(works_scenario, files, build, reason):
     with pytest.raises(ValidationError) as error:
-        add(scenario, files, data=build(), file_name="a.pdf", captured_at=None)
+        add(works_scenario, files, data=build(), file_name="a.pdf", captured_at=None)
     assert reason in error.value.problems[0].message.render("en")
     assert error.value.problems[0].where == "pdf_version"
     assert prepare_enclosure(build(), "a.pdf", version="original").data == build()

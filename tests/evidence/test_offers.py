@@ -39,12 +39,12 @@ from portal.signoffs.answers.confirmation import (
 from portal.signoffs.disclosure.notices import list_unconsented_mentions
 from portal.signoffs.rounds.frame import redact_frame
 from portal.works.submissions.review import return_submission
-from tests.application.small_app import client_of, small_app, submit
-from tests.signoffs.requests.helpers import answer, client_with, open_vote, send_request, start_code_session
-from tests.signoffs.scenario import CONSENTS
+from tests.support.app import client_of, submit
 from tests.support.disclosure import HIDDEN, Campaign
 from tests.support.queued_mail import list_mail
+from tests.support.scenario import CONSENTS
 from tests.support.sessions import client_for
+from tests.support.signoffs.requests import answer, client_with, open_vote, send_request, start_code_session
 
 WORK, PROMPT = "Starfall Odyssey", "a pilot with a crimson scarf"
 OFFERED = "The Black Witch"
@@ -52,11 +52,10 @@ SHORT_HASH = digest_bytes(b"clip").removeprefix("sha256:")[:12]
 
 
 @pytest.fixture
-def case(tmp_path, database):
-    with small_app(tmp_path, database) as app:
-        case = Campaign(app)
-        case.list_works(1, WORK)
-        yield case
+def case(app):
+    case = Campaign(app)
+    case.list_works(1, WORK)
+    return case
 
 
 def offer(case, member=1, **changes):

@@ -11,12 +11,10 @@ from portal import db
 from portal.core.digest import digest_bytes
 from portal.core.errors import Forbidden, NotFound, ValidationError
 from portal.evidence import service as evidence
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_with_new_seat, submit
-from tests.support.scenarios.evidence_files import add, files, scenario
-from tests.works.sample_lists import AT, make_works_scenario
-
-__all__ = ["files", "scenario"]  # fixtures
+from tests.support.app import client_with_new_seat, submit
+from tests.support.html_checks import page, text_of
+from tests.support.scenarios.evidence_files import add
+from tests.support.works.sample_lists import AT, make_works_scenario
 
 pytestmark = pytest.mark.both_databases
 
@@ -69,10 +67,10 @@ def test_concurrent_puts_of_the_same_file_all_succeed(files):
 
 
 @pytest.mark.variation
-def test_exhibits_are_numbered_in_order_logged_and_cannot_be_renumbered(scenario, files):
-    first = add(scenario, files)
+def test_exhibits_are_numbered_in_order_logged_and_cannot_be_renumbered(works_scenario, files):
+    first = add(works_scenario, files)
     second = add(
-        scenario,
+        works_scenario,
         files,
         data=b"other",
         url="https://product.example/1",
@@ -81,10 +79,15 @@ def test_exhibits_are_numbered_in_order_logged_and_cannot_be_renumbered(scenario
         note={"ja": "灯台"},
     )
     assert (first.number, second.number, second.sha256, second.size) == (1, 2, digest_bytes(b"other"), 5)
-    assert db.read(evidence.list_exhibits, scenario.one, campaign_id=scenario.campaign_id) == (first, second)
+    assert db.read(evidence.list_exhibits, works_scenario.one, campaign_id=works_scenario.campaign_id) == (
+        first,
+        second,
+    )
     with pytest.raises(sa.exc.DBAPIError, match="append-only"):
-        db.run(lambda s, _a: s.execute(sa.text("UPDATE exhibit SET number = 9")), scenario.staff)
-    kinds = db.read(lambda s, _a: list(s.scalars(sa.text("SELECT kind FROM log_entry"))), scenario.staff)
+        db.run(lambda s, _a: s.execute(sa.text("UPDATE exhibit SET number = 9")), works_scenario.staff)
+    kinds = db.read(
+        lambda s, _a: list(s.scalars(sa.text("SELECT kind FROM log_entry"))), works_scenario.staff
+    )
     assert kinds == ["evidence:exhibit:added"] * 2
 
 
@@ -99,32 +102,34 @@ def test_exhibit_without_title_or_data_or_with_a_future_date_is_rejected(databas
     assert db.read(lambda s, _a: evidence.load_exhibits(s, scenario.campaign_id), scenario.staff) == ()
 
 
-def test_participants_can_read_exhibits_and_only_staff_can_add_them(scenario, files):
-    exhibit = add(scenario, files)
-    for actor in (scenario.one, scenario.staff):
+def test_participants_can_read_exhibits_and_only_staff_can_add_them(works_scenario, files):
+    exhibit = add(works_scenario, files)
+    for actor in (works_scenario.one, works_scenario.staff):
         assert db.read(evidence.get_exhibit, actor, exhibit_id=exhibit.id) == exhibit
     for read in (
-        lambda: db.read(evidence.get_exhibit, scenario.stranger, exhibit_id=exhibit.id),
-        lambda: db.read(evidence.list_exhibits, scenario.stranger, campaign_id=scenario.campaign_id),
-        lambda: db.read(evidence.get_exhibit, scenario.asked, exhibit_id=exhibit.id),
-        lambda: db.read(evidence.list_exhibits, scenario.asked, campaign_id=scenario.campaign_id),
-        lambda: db.read(evidence.get_exhibit, scenario.staff, exhibit_id="0" * 32),
+        lambda: db.read(evidence.get_exhibit, works_scenario.stranger, exhibit_id=exhibit.id),
+        lambda: db.read(
+            evidence.list_exhibits, works_scenario.stranger, campaign_id=works_scenario.campaign_id
+        ),
+        lambda: db.read(evidence.get_exhibit, works_scenario.asked, exhibit_id=exhibit.id),
+        lambda: db.read(evidence.list_exhibits, works_scenario.asked, campaign_id=works_scenario.campaign_id),
+        lambda: db.read(evidence.get_exhibit, works_scenario.staff, exhibit_id="0" * 32),
     ):
         with pytest.raises(NotFound):
             read()
     with pytest.raises(Forbidden):
-        add(scenario, files, actor=scenario.one)
+        add(works_scenario, files, actor=works_scenario.one)
 
 
 @pytest.mark.variation
-def test_concurrently_added_exhibits_get_distinct_numbers(scenario, files):
+def test_concurrently_added_exhibits_get_distinct_numbers(works_scenario, files):
     barrier = threading.Barrier(6)
     errors = []
 
     def add_one(n):
         barrier.wait()
         try:
-            add(scenario, files, data=f"clip {n}".encode())
+            add(works_scenario, files, data=f"clip {n}".encode())
         except Exception as error:
             errors.append(error)
 
@@ -134,7 +139,9 @@ def test_concurrently_added_exhibits_get_distinct_numbers(scenario, files):
     for thread in threads:
         thread.join()
     assert errors == []
-    exhibits = db.read(lambda s, _a: evidence.load_exhibits(s, scenario.campaign_id), scenario.staff)
+    exhibits = db.read(
+        lambda s, _a: evidence.load_exhibits(s, works_scenario.campaign_id), works_scenario.staff
+    )
     assert [exhibit.number for exhibit in exhibits] == [1, 2, 3, 4, 5, 6]
 
 
@@ -169,6 +176,6 @@ def test_staff_upload_exhibits_and_only_participants_download_them_as_attachment
     assert participant.get(f"{list_url}/new").status_code == 403
 
 
-def test_removing_an_unknown_exhibit_raises_not_found(scenario):
+def test_removing_an_unknown_exhibit_raises_not_found(works_scenario):
     with pytest.raises(NotFound):
-        db.run(evidence.remove_exhibit, scenario.staff, exhibit_id="0" * 32)
+        db.run(evidence.remove_exhibit, works_scenario.staff, exhibit_id="0" * 32)

@@ -7,7 +7,6 @@ import ssl
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import partial
-from html import unescape
 from urllib.parse import urlencode, urlsplit
 
 from flask import Flask
@@ -16,6 +15,7 @@ from werkzeug.test import encode_multipart
 
 from portal.core.ids import new_id
 from tests.faults.coalition import SeatedUser
+from tests.support.html_checks import hidden_fields
 from tests.support.sessions import next_code, start_test_session
 
 
@@ -95,16 +95,6 @@ class Browser:
             if match := re.match(rf"{name}=([^;]+)", header):
                 self.cookie = match[1]
         return PortalResponse(response.status, urlsplit(response.getheader("Location") or "").path, text)
-
-
-def hidden_fields(page: str) -> dict[str, str]:
-    """Return the names and values of the hidden fields in a page's forms."""
-    fields = {}
-    for tag in re.findall(r'<input[^>]*type="hidden"[^>]*>', page):
-        name, value = re.search(r'name="([^"]*)"', tag), re.search(r'value="([^"]*)"', tag)
-        if name and name[1] != "next":
-            fields[name[1]] = unescape(value[1]) if value else ""
-    return fields
 
 
 APPROVE = {"decision": "approve", "text": "y", "mandate": "y", "naming": "public", "listing": "public"}

@@ -23,8 +23,9 @@ from portal.core.ids import new_id
 from portal.drafting.composition.brief import brief_from_toml
 from portal.drafting.wizard import examples
 from portal.rehearsal import scenario
-from tests.faults.clients import APPROVE, cookie_for, hidden_fields
+from tests.faults.clients import APPROVE, cookie_for
 from tests.faults.coalition import WORKS, Coalition, acting, build_coalition, open_node_app
+from tests.support.html_checks import hidden_fields
 from tests.support.issuing import issue_letter
 from tests.support.sessions import next_code
 

@@ -242,9 +242,9 @@ def _ledger(config: pytest.Config) -> Ledger:
 @pytest.fixture(scope="session", autouse=True)
 def campaign(request):
     """Yield the `FaultInjector`, installed for the whole test run."""
-    from tests.conftest import _postgres
+    from tests.support.databases import copy_postgres_template
 
-    injector = FaultInjector(_ledger(request.config), _postgres(request))
+    injector = FaultInjector(_ledger(request.config), copy_postgres_template(request))
     with injector.installed():
         yield injector
     injector.twin.dispose()

@@ -29,7 +29,7 @@ from portal import db
 from portal.config.settings import ROOT
 from portal.core.actor import system_actor
 from portal.notifications import outbox
-from tests.faults.clients import Browser, hidden_fields
+from tests.faults.clients import Browser
 from tests.faults.coalition import build_coalition, open_node_app
 from tests.faults.workload import (
     AcknowledgedWork,
@@ -38,6 +38,7 @@ from tests.faults.workload import (
     audit_work,
     count_delivered_files,
 )
+from tests.support.html_checks import hidden_fields
 
 NODES = ("web1", "web2", "worker1")
 WARM_UP_SECONDS = 5.0

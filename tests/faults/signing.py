@@ -18,11 +18,12 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.members.registry.service import get_association, set_association
-from tests.faults.clients import Browser, PortalResponse, Unacknowledged, cookie_for, hidden_fields
+from tests.faults.clients import Browser, PortalResponse, Unacknowledged, cookie_for
 from tests.faults.workload import SimulatedUsers
-from tests.signoffs.rounds.review_form import read_review_form
+from tests.support.html_checks import hidden_fields
 from tests.support.scenarios.link_signer import read_defaults
 from tests.support.sessions import next_code
+from tests.support.signoffs.review_form import read_review_form
 
 COMPANIES = 8
 EMAILS = tuple(f"signer{index}@company{index}.example" for index in range(COMPANIES))

@@ -22,12 +22,10 @@ from tests.faults.disks import (
     ExhibitUploaders,
     FaultyInstallation,
 )
-from tests.ops.backup.conftest import carry_and_issue
-from tests.signoffs.conftest import make_scenario
 from tests.support.editions import list_edition_digests
+from tests.support.ops.recovery import carry_and_issue
 from tests.support.tiers import SOAK
 
-__all__ = ["make_scenario"]
 MIN_REJECTIONS = 10_000 if SOAK else 50
 pytestmark = [pytest.mark.soak, pytest.mark.slow, pytest.mark.timeout(3600)]
 

@@ -11,10 +11,10 @@ from portal import db
 from tests.application.access import walk
 from tests.application.access.bodies import NEVER_ACCEPTED
 from tests.application.access.world import world
-from tests.conftest import _postgres
 from tests.faults import routes
 from tests.faults.failure_injection import inject_failures
 from tests.support import db_snapshots
+from tests.support.databases import copy_postgres_template
 from tests.support.tiers import SOAK
 
 pytestmark = [pytest.mark.soak, pytest.mark.slow, pytest.mark.timeout(20000)]
@@ -34,7 +34,7 @@ def any_world(request, sqlite_world):
     """Yield the world on each kind of database in turn."""
     database = sqlite_world.database
     if request.param == "postgres":
-        database = _postgres(request)
+        database = copy_postgres_template(request)
         db_snapshots.copy_all(sqlite_world.database, database)
     db.set_database(database)
     yield replace(sqlite_world, database=database)

@@ -27,16 +27,14 @@ from portal.lib.storage.store import FileStore
 from portal.notifications.delivery import deliver_due
 from portal.notifications.smtp.transport import SmtpMailer
 from tests.faults.fault_proxy import FAILURES, FaultProxy
-from tests.identity.sso import mock_provider
-from tests.identity.sso.world import EGRESS_POLICY, SsoWorld, count_sign_in_rows
 from tests.letters.authorities import FakeAuthorities
 from tests.lib.storage import s3
-from tests.notifications.conftest import inbox
-from tests.support.api.webhooks import KEY, accepts, receiver, registered, write
-from tests.support.scenarios.mail_queue import enqueue_mail, list_message_rows, smtp, use_backend
+from tests.support.api.webhooks import KEY, accepts, registered, write
+from tests.support.scenarios.mail_queue import enqueue_mail, list_message_rows, use_backend
+from tests.support.sso import mock_provider
+from tests.support.sso.world import EGRESS_POLICY, SsoWorld, count_sign_in_rows
 from tests.support.tiers import SOAK
 
-__all__ = ["inbox", "receiver", "smtp"]
 SHORT_TIMEOUT = 0.5
 """Seconds of each timeout outside the soak."""
 NOW = datetime.now(UTC)

@@ -20,17 +20,13 @@ from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.opening import open_round
-from tests.conftest import _postgres
 from tests.faults import disks, routes
 from tests.faults.every_use_case import KINDS, FaultInjector, Ledger, use_cases
 from tests.faults.failure_injection import fail_each, inject_failures
-from tests.ops.backup.conftest import installation
-from tests.signoffs.conftest import make_scenario
-from tests.signoffs.scenario import CONSENTS
 from tests.support.arguments import make_submitted
+from tests.support.databases import copy_postgres_template
+from tests.support.scenario import CONSENTS
 from tests.support.sessions import client_for
-
-__all__ = ["installation", "make_scenario"]
 
 
 @pytest.mark.integration
@@ -135,7 +131,7 @@ def test_fault_injector_reports_early_commits_and_swallowed_database_errors(
 
     use_case.__module__ = "portal.made_up"
     ledger = Ledger(tmp_path / "ledger")
-    injector = FaultInjector(ledger, _postgres(request))
+    injector = FaultInjector(ledger, copy_postgres_template(request))
     injector.needs_twin = flaw is None
     with injector.installed():
         db.run(use_case, system_actor(datetime.now(UTC)))

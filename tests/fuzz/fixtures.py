@@ -19,11 +19,11 @@ from werkzeug.exceptions import HTTPException
 from portal import db
 from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
+from portal.config.settings import ROOT
 from portal.core.actor import system_actor
 from tests.application.access import walk
 from tests.application.access.bodies import body_for
 from tests.application.access.world import MEMBER_PERSONAS, STAFF_PERSONAS, UNKNOWN_ID, World
-from tests.conftest import ROOT
 from tests.fuzz.generator import Fields, GeneratorHints, Upload
 from tests.fuzz.restore import create_restore_point
 

@@ -3,8 +3,8 @@
 import pytest
 
 from tests.application.access.world import world
-from tests.conftest import empty_postgres
 from tests.fuzz.runner import print_results, run
+from tests.support.databases import empty_postgres
 from tests.support.tiers import SOAK
 
 pytestmark = [pytest.mark.soak, pytest.mark.slow, pytest.mark.timeout(14400 if SOAK else 900)]

@@ -23,11 +23,9 @@ from portal.web.context import current_actor
 from portal.web.jinja import filters
 from portal.web.parameters import get_upload_name
 from portal.works.fields import cell_parsers
-from tests.application.small_app import submit
-from tests.faults.clients import APPROVE, hidden_fields
-from tests.identity.pages import small_app
-from tests.signoffs.conftest import make_scenario  # noqa: F401 - a fixture
-from tests.support.scenarios.voting_site import site  # noqa: F401 - a fixture
+from tests.faults.clients import APPROVE
+from tests.support.app import create_test_app, submit
+from tests.support.html_checks import hidden_fields
 
 pytestmark = pytest.mark.both_databases
 
@@ -37,7 +35,7 @@ LONG_NUMBER = "9" * 5_000
 
 @pytest.fixture
 def portal_app(database, tmp_path) -> Flask:
-    return small_app(tmp_path / "data")
+    return create_test_app(tmp_path / "data")
 
 
 @pytest.mark.parametrize(
@@ -141,7 +139,7 @@ def test_overlong_host_header_is_rejected(portal_app):
     assert run_wsgi_app(portal_app, environ)[1].startswith("400")
 
 
-def test_non_ascii_import_table_and_signoff_without_form_key_are_rejected(site):  # noqa: F811
+def test_non_ascii_import_table_and_signoff_without_form_key_are_rejected(site):
     scenario = site.scenario
     response = submit(
         site.client(scenario.staff), "/members/import/confirm", on="/members/import", table="表", reviewed="x"

@@ -11,13 +11,13 @@ from portal.campaigns.participation import answer_invitation
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
-from tests.application.html_checks import page, text_of
-from tests.application.rows import insert
-from tests.application.small_app import client_with_new_seat, submit
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
+from tests.support.app import client_with_new_seat, submit
 from tests.support.association import create_association
+from tests.support.html_checks import page, text_of
+from tests.support.rows import insert
 from tests.support.stubs import replace_function
-from tests.works.sample_lists import AT, make_works_scenario
+from tests.support.works.sample_lists import AT, make_works_scenario
 
 
 def japanese_client(app, actor):

@@ -9,7 +9,7 @@ from portal.config.settings import ROOT
 from portal.core.permissions import POLICY, Permission, Role
 from portal.help import glossary, markdown, permission_labels
 from portal.members.dto import ROLE_LABELS
-from tests.application.html_checks import page, text_of
+from tests.support.html_checks import page, text_of
 
 TEXTS = ("help", "guide-member", "guide-staff")
 

@@ -6,9 +6,9 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_with_new_seat, submit
-from tests.works.sample_lists import MIST, WorksScenario, make_works_scenario
+from tests.support.app import client_with_new_seat, submit
+from tests.support.html_checks import page, text_of
+from tests.support.works.sample_lists import MIST, WorksScenario, make_works_scenario
 
 pytestmark = pytest.mark.variation
 

@@ -20,15 +20,12 @@ from portal.drafting.follow_ups import create_follow_up_letter
 from portal.home import letter_list
 from portal.home.views import index as home
 from portal.signoffs.rounds.closing import abandon_letter, close_round
-from tests.application.html_checks import page, text_of
 from tests.bench.query_counter import count_queries
-from tests.correspondence.conftest import app_and_letter
-from tests.signoffs.scenario import build_scenario, create_test_campaign
+from tests.support.html_checks import page, text_of
+from tests.support.scenario import build_scenario, create_test_campaign
 from tests.support.sessions import client_for
 
 pytestmark = pytest.mark.variation
-
-__all__ = ["app_and_letter"]
 
 
 def add_campaign(staff, title):

@@ -9,15 +9,11 @@ from portal.campaigns.models import Participation
 from portal.campaigns.participation import has_joined
 from portal.members.models import Member
 from portal.signoffs.requests.models import SignatureRequest
-from tests.application.small_app import submit
-from tests.correspondence.conftest import app_and_letter
-from tests.faults.clients import hidden_fields
-from tests.signoffs.requests.conftest import draft, vote
-from tests.signoffs.requests.helpers import EMAIL, client_with, configure, open_vote, send_request
+from tests.support.app import submit
+from tests.support.html_checks import hidden_fields
 from tests.support.sessions import client_for
 from tests.support.signoffs.mailbox import sign_in, update
-
-__all__ = ["app_and_letter", "draft", "vote"]
+from tests.support.signoffs.requests import EMAIL, client_with, configure, open_vote, send_request
 
 
 def member_client(app, scenario, number=0):

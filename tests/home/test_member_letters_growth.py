@@ -13,15 +13,13 @@ from portal.sending.drafts import create_letter
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import mailbox
 from portal.signoffs.rounds.closing import close_round
-from tests.signoffs.requests.helpers import anonymous_actor, client_with
 from tests.support.arguments import countersigning_arguments
 from tests.support.scenarios.office import LETTER
-from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_visitor import JANE, Visitor, circulate
 from tests.support.sessions import client_for
+from tests.support.signoffs.requests import anonymous_actor, client_with
 from tests.support.statements import count_statements
 
-__all__ = ["app", "office"]
 LINE = f"Acme Inc., Jane Smith, {JANE}"
 LABELS = {
     "comments": ">Read draft<",

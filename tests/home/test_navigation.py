@@ -11,17 +11,13 @@ from portal.campaigns import service as campaigns
 from portal.core.i18n.messages import msg
 from portal.drafting.wizard import service as wizard
 from portal.drafting.wizard.steps import WizardStep
-from tests.application.small_app import client_with_new_seat
-from tests.correspondence.conftest import app_and_letter
-from tests.signoffs.scenario import build_scenario
-from tests.support.scenarios import link_signer, voting_site
+from tests.support.app import client_with_new_seat
+from tests.support.scenario import build_scenario
+from tests.support.scenarios import link_signer
 from tests.support.sessions import client_for
-from tests.works.sample_lists import make_works_scenario
-
-__all__ = ["app_and_letter"]
+from tests.support.works.sample_lists import make_works_scenario
 
 NOW = datetime.now(UTC)
-site, round_id = voting_site.site, link_signer.round_id  # fixtures
 
 
 @pytest.mark.variation

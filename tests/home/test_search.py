@@ -30,11 +30,11 @@ from portal.works.search import service as works_search
 from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.review import return_submission
 from portal.works.submissions.service import submit_list
-from tests.application.html_checks import page, text_of
-from tests.application.rows import insert
-from tests.conftest import make_actor
-from tests.signoffs.scenario import build_scenario, new_alphabetic_id
+from tests.support.actors import make_actor
 from tests.support.db_snapshots import fill_or_restore
+from tests.support.html_checks import page, text_of
+from tests.support.rows import insert
+from tests.support.scenario import build_scenario, new_alphabetic_id
 from tests.support.sessions import client_for
 
 AT = datetime(2026, 11, 22, 9, tzinfo=UTC)

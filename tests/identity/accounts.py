@@ -21,8 +21,8 @@ from portal.members.models import Seat
 from portal.members.seats.service import add_seat
 from portal.notifications import mailer
 from portal.notifications.models import Message
-from tests.conftest import make_actor
-from tests.identity.pages import Browser, small_app
+from tests.support.actors import make_actor
+from tests.support.pages import Browser
 from tests.support.sessions import two_factors
 
 PASSWORD = "four ginkgo leaves on my desk"
@@ -140,7 +140,6 @@ __all__ = [
     "re",
     "request_reset_link",
     "run_reset_jobs",
-    "small_app",
     "timedelta",
     "update_row",
 ]

@@ -18,7 +18,6 @@ from portal.identity.people.service import find_person
 from portal.members.invitations.answers import read_invitation
 from portal.members.invitations.service import create_first_administrator, invite_person, list_invitations
 from portal.members.seats.service import add_seat, end_seat, grant_roles
-from tests.conftest import make_actor
 from tests.identity.accounts import (
     NEW_PASSWORD,
     PASSWORD,
@@ -29,10 +28,12 @@ from tests.identity.accounts import (
     make_system_actor,
     request_reset_link,
     run_reset_jobs,
-    small_app,
 )
-from tests.members.conftest import make_member
-from tests.support.sessions import restore_step_up
+from tests.support.actors import make_actor
+from tests.support.app import create_test_app
+from tests.support.members.factories import make_member
+
+pytestmark = pytest.mark.app(step_up=True)
 
 EMAIL = "aya@mizuki.example"
 OTHER = "aya@yamazaki.example"
@@ -44,13 +45,6 @@ def user(database):
     account, member = make_account(), make_member()
     db.run(add_seat, make_system_actor(), person_id=account.id, member_id=member.id, roles=[Role.viewer])
     return account
-
-
-@pytest.fixture
-def app(user, tmp_path):
-    application = small_app(tmp_path)
-    restore_step_up(application)
-    return application
 
 
 @pytest.fixture
@@ -290,7 +284,7 @@ def _newest_link(browser) -> str:
 @pytest.mark.hostile("invitation")
 def test_invitation_does_not_reveal_existing_account_to_manager(user, tmp_path):
     """Inviting an address that has an account at another company looks like inviting any other."""
-    small_app(tmp_path)  # Configures the mailer.
+    create_test_app(tmp_path)  # Configures the mailer.
     member = make_member("b", "Kaze Ltd.", "", "")
     boss = make_account("boss@kaze.example", "Boss")
     actor = make_actor(Role.manager, person_id=boss.id, member_id=member.id)
@@ -311,7 +305,7 @@ def test_invitation_does_not_reveal_existing_account_to_manager(user, tmp_path):
 
 @pytest.mark.variation
 def test_invitation_page_asks_existing_user_to_sign_in(user, tmp_path):
-    app = small_app(tmp_path)
+    app = create_test_app(tmp_path)
     token = db.run(create_first_administrator, make_system_actor(), email=EMAIL, name="Aya")
     assert db.read(read_invitation, make_system_actor(), token=token).has_account
     assert "Sign in to accept" in Browser(app).get(f"/invitation/{token}")

@@ -12,6 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal import db
+from portal.config.settings import ROOT
 from portal.core.actor import system_actor
 from portal.core.errors import RateLimitExceeded
 from portal.identity import rate_limits
@@ -27,7 +28,7 @@ from portal.identity.rate_limits import (
     get_site_prefix,
     get_subnet,
 )
-from tests.conftest import ROOT, make_actor
+from tests.support.actors import make_actor
 
 pytestmark = pytest.mark.both_databases
 

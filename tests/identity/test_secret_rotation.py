@@ -18,9 +18,10 @@ from portal.identity.mfa.service import decrypt_totp_secret, store_totp_secret
 from portal.identity.models import Totp
 from portal.letters.seal.signer import load_sealer
 from portal.notifications import mailer, outbox
-from tests.conftest import make_actor
 from tests.identity.accounts import make_account, make_system_actor
-from tests.identity.pages import SECRET, small_app
+from tests.support.actors import make_actor
+from tests.support.app import create_test_app
+from tests.support.installations import SECRET
 
 pytestmark = pytest.mark.both_databases
 
@@ -38,8 +39,7 @@ def with_secrets(app, new, also):
 
 
 @pytest.mark.integration
-def test_open_form_can_be_submitted_during_secret_rotation(database, tmp_path):
-    app = small_app(tmp_path / "data")
+def test_open_form_can_be_submitted_during_secret_rotation(app):
     page = app.test_client().get("/reset")
     token = re.search(r'name="csrf_token"[^>]* value="([^"]+)"', page.text)[1]
     cookie = page.headers["Set-Cookie"].partition(";")[0]
@@ -55,11 +55,10 @@ def test_open_form_can_be_submitted_during_secret_rotation(database, tmp_path):
 
 
 @pytest.mark.integration
-def test_generated_seal_key_is_reencrypted_with_new_secret(database, tmp_path):
-    app = small_app(tmp_path / "data")
+def test_generated_seal_key_is_reencrypted_with_new_secret(app, tmp_path):
     before = app.extensions["rensho-installation"].sealer.fingerprint
     with_secrets(app, NEW, SECRET)
-    assert load_sealer(tmp_path / "data" / "keys" / "seal.p12", NEW).fingerprint == before
+    assert load_sealer(tmp_path / "keys" / "seal.p12", NEW).fingerprint == before
 
 
 @pytest.fixture
@@ -125,7 +124,7 @@ def test_secret_change_command_retains_previous_secret(tmp_path, monkeypatch, da
     monkeypatch.delenv("RENSHO_SECRET_KEY", raising=False)
     env = {"RENSHO_DATA": str(tmp_path / "data")}
     old = from_environment(env).secret_key
-    app = small_app(tmp_path / "data")
+    app = create_test_app(tmp_path / "data")
     runner = app.test_cli_runner()
     (tmp_path / "data" / "keys" / "secret").write_text(old)
     result = runner.invoke(args=["portal", "secret", "change"])

@@ -19,7 +19,7 @@ from portal.identity.mfa.verification import SubmittedCredentials
 from portal.identity.models import Person, SignInSession
 from portal.identity.people import passwords
 from portal.identity.people.service import create_person, edit_account, find_person
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 PASSWORD = "four ginkgo leaves on my desk"

@@ -22,7 +22,6 @@ from portal.members.accounts import (
 )
 from portal.members.seats.service import end_seat, grant_roles, list_active_seats, list_seats
 from portal.privacy import purge
-from tests.conftest import make_actor
 from tests.identity.accounts import (
     NEW_PASSWORD,
     PASSWORD,
@@ -32,12 +31,13 @@ from tests.identity.accounts import (
     make_stepped_up_actor,
     make_system_actor,
     request_reset_link,
-    small_app,
     update_row,
 )
-from tests.identity.pages import PageValidator
-from tests.signoffs.scenario import start_of_minute
+from tests.support.actors import make_actor
+from tests.support.app import create_test_app
 from tests.support.db_snapshots import fill_or_restore
+from tests.support.pages import PageValidator
+from tests.support.scenario import start_of_minute
 from tests.support.sessions import next_code, restore_step_up
 
 EMAIL = "aya@alliance.example"
@@ -47,7 +47,7 @@ class Scenario:
     """A portal with a signed-in user, whose cookie gets copied, and a second administrator."""
 
     def __init__(self, tmp_path):
-        self.app = small_app(tmp_path)
+        self.app = create_test_app(tmp_path)
         restore_step_up(self.app)
         self.browser = Browser(self.app)
         admin, user, cookie = fill_or_restore(("sessions", start_of_minute()), self._create_users)
@@ -83,7 +83,7 @@ class Scenario:
 
 
 @pytest.fixture
-def scenario(database, tmp_path):
+def account(database, tmp_path):
     return Scenario(tmp_path)
 
 
@@ -158,9 +158,9 @@ EVENTS = {
 @pytest.mark.asvs("7.2.1", "7.2.4", "7.3.1", "7.3.2", "7.4.1", "7.4.2", "7.4.3", "7.4.5")
 @pytest.mark.hostile("session")
 @pytest.mark.parametrize("event", EVENTS)
-def test_copied_cookie_is_invalid_after_session_ends_or_rotates(scenario, event):
-    copied = scenario.copy()
-    EVENTS[event](scenario)
+def test_copied_cookie_is_invalid_after_session_ends_or_rotates(account, event):
+    copied = account.copy()
+    EVENTS[event](account)
     assert "/sign-in" in copied.where("/account"), event
     assert "/sign-in" in copied.where("/seats"), event
     response = copied.client.post(
@@ -180,24 +180,24 @@ def test_copied_cookie_is_invalid_after_session_ends_or_rotates(scenario, event)
         "signing in again in the same browser",
     ],
 )
-def test_browser_that_rotated_session_token_stays_signed_in(scenario, event):
-    EVENTS[event](scenario)
-    scenario.browser.get("/account")
-    scenario.browser.get("/")
+def test_browser_that_rotated_session_token_stays_signed_in(account, event):
+    EVENTS[event](account)
+    account.browser.get("/account")
+    account.browser.get("/")
 
 
 @pytest.mark.variation
 @pytest.mark.parametrize("roles_stay", [True, False])
-def test_editing_seat_ends_session_only_if_roles_change(scenario, roles_stay):
+def test_editing_seat_ends_session_only_if_roles_change(account, roles_stay):
     roles = [Role.administrator, Role.case_manager, Role.counsel] if roles_stay else [Role.counsel]
-    scenario.run_as_admin(grant_roles, seat_id=scenario.seat.id, roles=roles, title={"en": "Head of Legal"})
-    assert (scenario.browser.client.get("/account").status_code == 200) is roles_stay
+    account.run_as_admin(grant_roles, seat_id=account.seat.id, roles=roles, title={"en": "Head of Legal"})
+    assert (account.browser.client.get("/account").status_code == 200) is roles_stay
 
 
-def test_changing_roles_ends_session_that_chose_the_seat(scenario):
-    scenario.browser.post("/seats", seat=scenario.seat.id, next="/account")
-    scenario.run_as_admin(grant_roles, seat_id=scenario.seat.id, roles=[Role.counsel])
-    assert "/sign-in" in scenario.browser.where("/account")
+def test_changing_roles_ends_session_that_chose_the_seat(account):
+    account.browser.post("/seats", seat=account.seat.id, next="/account")
+    account.run_as_admin(grant_roles, seat_id=account.seat.id, roles=[Role.counsel])
+    assert "/sign-in" in account.browser.where("/account")
 
 
 # --- the cookie -----------------------------------------------------------------------------------
@@ -207,7 +207,7 @@ def test_changing_roles_ends_session_that_chose_the_seat(scenario):
 @pytest.mark.asvs("3.3.1", "3.3.2", "3.3.3", "3.3.4", "7.2.2", "7.2.3")
 def test_https_session_cookie_has_host_prefix_and_secure_attributes(database, tmp_path):
     make_account()
-    app = small_app(tmp_path, base_url="https://portal.alliance.example")
+    app = create_test_app(tmp_path, base_url="https://portal.alliance.example")
     browser = Browser(app)
     browser.client.environ_base["wsgi.url_scheme"] = "https"
     browser.client.environ_base["HTTP_HOST"] = "portal.alliance.example"
@@ -234,7 +234,7 @@ def test_https_session_cookie_has_host_prefix_and_secure_attributes(database, tm
 def test_local_and_https_session_cookie_names_are_not_interchangeable(database, tmp_path):
     """Another site on the same host, or one without HTTPS, could set the unprefixed cookie."""
     user = make_account()
-    app = small_app(tmp_path, base_url="https://portal.alliance.example")
+    app = create_test_app(tmp_path, base_url="https://portal.alliance.example")
     client, https = app.test_client(), {"base_url": "https://portal.alliance.example"}
     with client.session_transaction(**https) as cookie:
         actor = make_actor()
@@ -244,14 +244,14 @@ def test_local_and_https_session_cookie_names_are_not_interchangeable(database, 
     other_client = app.test_client()
     other_client.set_cookie("rensho", value, domain="portal.alliance.example", secure=True)
     assert other_client.get("/account", **https).status_code == 303
-    local_client = small_app(tmp_path / "laptop").test_client()
+    local_client = create_test_app(tmp_path / "laptop").test_client()
     local_client.set_cookie("__Host-rensho", value)
     assert local_client.get("/account").status_code == 303
 
 
 @pytest.mark.variation
-def test_local_development_session_cookie_has_no_host_prefix(scenario):
-    browser = Browser(scenario.app)
+def test_local_development_session_cookie_has_no_host_prefix(account):
+    browser = Browser(account.app)
     browser.sign_in(EMAIL, PASSWORD)
     assert browser.client.get_cookie("rensho") is not None
     assert browser.client.get_cookie("__Host-rensho") is None
@@ -260,9 +260,9 @@ def test_local_development_session_cookie_has_no_host_prefix(scenario):
 
 @pytest.mark.variation
 @pytest.mark.asvs("7.2.3")
-def test_session_tokens_are_unique_long_and_not_stored_in_plain_text(scenario):
+def test_session_tokens_are_unique_long_and_not_stored_in_plain_text(account):
     tokens = {
-        db.run(open_session, make_actor(), person_id=scenario.user.id, factors=()).token for _ in range(50)
+        db.run(open_session, make_actor(), person_id=account.user.id, factors=()).token for _ in range(50)
     }
     assert len(tokens) == 50
     assert min(map(len, tokens)) >= 43  # 256 bits
@@ -281,31 +281,31 @@ def get_session_cookie(response) -> str | None:
     )
 
 
-def test_request_with_just_rotated_token_does_not_overwrite_cookie(scenario):
+def test_request_with_just_rotated_token_does_not_overwrite_cookie(account):
     """The response arrives after the rotation and would otherwise restore the old token."""
-    in_flight = scenario.copy()
+    in_flight = account.copy()
     with in_flight.client.session_transaction() as cookie:
         cookie["_flashes"] = [("done", "a message to be shown")]  # Showing it modifies the cookie.
-    _step_up(scenario)
+    _step_up(account)
     response = in_flight.client.get("/account")
     assert (response.status_code, get_session_cookie(response)) == (303, None)
     sign_in = in_flight.client.get("/sign-in")  # The redirect target, still with the old cookie.
     assert get_session_cookie(sign_in) is None
     PageValidator(sign_in.text)
-    scenario.browser.get("/account")
-    assert scenario.browser.where("/sign-in?next=/account") == "/account"
+    account.browser.get("/account")
+    assert account.browser.where("/sign-in?next=/account") == "/account"
 
 
 @pytest.mark.both_databases
-def test_request_started_before_token_rotation_does_not_restore_old_cookie(scenario, monkeypatch):
+def test_request_started_before_token_rotation_does_not_restore_old_cookie(account, monkeypatch):
     """The token is valid when the request starts. Another tab rotates it before the response is sent."""
-    slow_tab = scenario.copy()
+    slow_tab = account.copy()
     with slow_tab.client.session_transaction() as cookie:
         cookie["_flashes"] = [("done", "a message to be shown")]
     account_events = activity.account_events
 
     def rotate_then_read(session, actor):
-        tab = threading.Thread(target=_step_up, args=(scenario,))  # Requests cannot be nested in one thread.
+        tab = threading.Thread(target=_step_up, args=(account,))  # Requests cannot be nested in one thread.
         tab.start()
         tab.join(60)
         return account_events(session, actor)
@@ -313,31 +313,31 @@ def test_request_started_before_token_rotation_does_not_restore_old_cookie(scena
     monkeypatch.setattr(activity, "account_events", rotate_then_read)
     response = slow_tab.client.get("/account/events")
     assert (response.status_code, get_session_cookie(response)) == (200, None)
-    scenario.browser.get("/account")
+    account.browser.get("/account")
 
 
 @pytest.mark.variation
-def test_htmx_request_with_just_rotated_token_gets_204(scenario):
-    stale_tab = scenario.copy()
-    _step_up(scenario)
+def test_htmx_request_with_just_rotated_token_gets_204(account):
+    stale_tab = account.copy()
+    _step_up(account)
     assert stale_tab.client.get("/account", headers={"HX-Request": "true"}).status_code == 204
 
 
 @pytest.mark.variation
-def test_form_with_just_rotated_token_gets_409_and_is_not_applied(scenario):
-    other = scenario.copy()
+def test_form_with_just_rotated_token_gets_409_and_is_not_applied(account):
+    other = account.copy()
     token = other.token("/account")
-    _step_up(scenario)
+    _step_up(account)
     response = other.client.post("/account", data={"csrf_token": token, "name": "X", "language": "en"})
     assert response.status_code == 409
     assert "Another request from this browser was in progress" in response.text
-    assert db.read(list_sessions, make_actor(person_id=scenario.user.id))[0].person_name != "X"
+    assert db.read(list_sessions, make_actor(person_id=account.user.id))[0].person_name != "X"
 
 
-def test_grace_period_for_rotated_token_ends_after_one_minute(scenario):
-    copied = scenario.copy()
-    _step_up(scenario)
-    update_row(SignInSession, scenario.session_id(), renewed_at=datetime.now(UTC) - timedelta(seconds=61))
+def test_grace_period_for_rotated_token_ends_after_one_minute(account):
+    copied = account.copy()
+    _step_up(account)
+    update_row(SignInSession, account.session_id(), renewed_at=datetime.now(UTC) - timedelta(seconds=61))
     assert copied.client.get("/account", headers={"HX-Request": "true"}).status_code == 303
 
 
@@ -366,41 +366,41 @@ def test_only_one_concurrent_session_rotation_succeeds(database):
 
 @pytest.mark.variation
 @pytest.mark.asvs("7.3.1")
-def test_polling_request_does_not_reset_idle_timer(scenario):
+def test_polling_request_does_not_reset_idle_timer(account):
     last_seen = datetime.now(UTC) - timedelta(minutes=20)
-    _update_session(scenario, last_seen_at=last_seen)
-    scenario.browser.client.get("/account", headers={"Rensho-Look": "live"})
-    assert db.read(list_sessions, make_actor(person_id=scenario.user.id))[0].last_seen_at == last_seen
-    scenario.browser.client.get("/account")
-    assert db.read(list_sessions, make_actor(person_id=scenario.user.id))[0].last_seen_at > last_seen
+    _update_session(account, last_seen_at=last_seen)
+    account.browser.client.get("/account", headers={"Rensho-Look": "live"})
+    assert db.read(list_sessions, make_actor(person_id=account.user.id))[0].last_seen_at == last_seen
+    account.browser.client.get("/account")
+    assert db.read(list_sessions, make_actor(person_id=account.user.id))[0].last_seen_at > last_seen
 
 
 @pytest.mark.asvs("7.5.2")
-def test_revoking_another_session_requires_step_up(scenario):
-    other = Browser(scenario.app)
+def test_revoking_another_session_requires_step_up(account):
+    other = Browser(account.app)
     other.sign_in(EMAIL, PASSWORD)
-    first, second = db.read(list_sessions, make_actor(person_id=scenario.user.id))
+    first, second = db.read(list_sessions, make_actor(person_id=account.user.id))
     assert other.client.get("/account").status_code == 200
     for path in (f"/account/sessions/{second.id}/end", "/account/sessions/end"):
         response = other.client.post(path, data={"csrf_token": other.token("/account")})
         assert response.status_code == 401
-    assert len(db.read(list_sessions, make_actor(person_id=scenario.user.id))) == 2
+    assert len(db.read(list_sessions, make_actor(person_id=account.user.id))) == 2
     with pytest.raises(StepUpRequiredError):
         db.run(
             revoke_session,
-            make_actor(Role.counsel, person_id=scenario.user.id, proof=None),
+            make_actor(Role.counsel, person_id=account.user.id, proof=None),
             session_id=second.id,
         )
     other.post("/account/sessions/end", 422, page="/account", password="wrong")
     other.post("/account/sessions/end", page="/account", password=PASSWORD)
-    assert [session.id for session in db.read(list_sessions, make_actor(person_id=scenario.user.id))] == [
+    assert [session.id for session in db.read(list_sessions, make_actor(person_id=account.user.id))] == [
         first.id
     ]
 
 
-def test_session_list_shows_browser_ip_address_and_factors(scenario):
+def test_session_list_shows_browser_ip_address_and_factors(account):
     edge = "Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Safari/537.36 Edg/140.0"
-    other = Browser(scenario.app)
+    other = Browser(account.app)
     other.client.environ_base["HTTP_USER_AGENT"] = edge
     other.sign_in(EMAIL, PASSWORD)
     page = other.get("/account")
@@ -410,9 +410,9 @@ def test_session_list_shows_browser_ip_address_and_factors(scenario):
 
 
 @pytest.mark.variation
-def test_revoked_sessions_are_purged_after_thirty_days(scenario):
-    _step_up(scenario)
-    _update_session(scenario, revoked_at=datetime.now(UTC))
+def test_revoked_sessions_are_purged_after_thirty_days(account):
+    _step_up(account)
+    _update_session(account, revoked_at=datetime.now(UTC))
 
     def count(model):
         return db.read(
@@ -440,69 +440,69 @@ def test_challenge_is_purged_a_day_after_it_expires(database):
 
 
 @pytest.mark.variation
-def test_active_session_is_not_purged(scenario):
+def test_active_session_is_not_purged(account):
     db.run(purge.purge_expired_data, system_actor(datetime.now(UTC) + timedelta(days=29)))
-    scenario.browser.get("/account")
+    account.browser.get("/account")
 
 
 # --- administrators -------------------------------------------------------------------------------
 
 
-def test_administrator_signs_out_disables_and_enables_account(scenario):
-    admin = Browser(scenario.app)
+def test_administrator_signs_out_disables_and_enables_account(account):
+    admin = Browser(account.app)
     admin.sign_in("boss@alliance.example", PASSWORD)
-    path = f"/people/{scenario.user.id}"
-    assert path in admin.get(f"/seats/{scenario.seat.id}")
+    path = f"/people/{account.user.id}"
+    assert path in admin.get(f"/seats/{account.seat.id}")
     admin.get(path)
     admin.post(path, 422, do="disable")  # without step-up authentication
     admin.post(path, do="sign_out", password=PASSWORD)
-    assert "/sign-in" in scenario.browser.where("/account")
-    scenario.browser.sign_in(EMAIL, PASSWORD)
+    assert "/sign-in" in account.browser.where("/account")
+    account.browser.sign_in(EMAIL, PASSWORD)
     admin.post(path, do="disable", password=PASSWORD)
-    assert "/sign-in" in scenario.browser.where("/account")
-    scenario.browser.post("/sign-in", 422, email=EMAIL, password=PASSWORD)
+    assert "/sign-in" in account.browser.where("/account")
+    account.browser.post("/sign-in", 422, email=EMAIL, password=PASSWORD)
     assert "Disabled" in admin.get(path)
     admin.post(path, do="enable", password=PASSWORD)
-    scenario.browser.sign_in(EMAIL, PASSWORD)
-    scenario.browser.get("/account")
+    account.browser.sign_in(EMAIL, PASSWORD)
+    account.browser.get("/account")
     assert admin.client.get("/people/" + "0" * 32).status_code == 404
 
 
 @pytest.mark.variation
 @pytest.mark.hostile("session")
-def test_user_page_offers_factor_reset_only_if_the_user_has_a_second_factor(scenario):
-    admin = Browser(scenario.app)
+def test_user_page_offers_factor_reset_only_if_the_user_has_a_second_factor(account):
+    admin = Browser(account.app)
     admin.sign_in("boss@alliance.example", PASSWORD)
-    path = f"/people/{scenario.user.id}"
+    path = f"/people/{account.user.id}"
     assert "Reset two-step verification" in admin.get(path)
-    scenario.run_as_admin(reset_person_factors, person_id=scenario.user.id)
+    account.run_as_admin(reset_person_factors, person_id=account.user.id)
     assert "Reset two-step verification" not in admin.get(path)
 
 
-def test_only_administrators_manage_accounts_and_cannot_disable_their_own(scenario):
+def test_only_administrators_manage_accounts_and_cannot_disable_their_own(account):
     from portal.core.errors import Forbidden
 
     for role in set(Role) - {Role.administrator, Role.system}:
-        actor = make_actor(role, person_id=scenario.admin.id, member_id=None)
+        actor = make_actor(role, person_id=account.admin.id, member_id=None)
         for use_case in (revoke_person_sessions, disable_person, enable_person):
             with pytest.raises(Forbidden):
-                db.run(use_case, actor, person_id=scenario.user.id)
+                db.run(use_case, actor, person_id=account.user.id)
     with pytest.raises(Forbidden):
-        db.run(disable_person, scenario.actor, person_id=scenario.admin.id)
+        db.run(disable_person, account.actor, person_id=account.admin.id)
 
 
-def test_last_enabled_administrator_cannot_be_disabled_or_removed(scenario):
+def test_last_enabled_administrator_cannot_be_disabled_or_removed(account):
     from portal.core.errors import Conflict
 
-    db.run(disable_person, scenario.actor, person_id=scenario.user.id)
+    db.run(disable_person, account.actor, person_id=account.user.id)
     with pytest.raises(Conflict):
-        db.run(disable_person, make_system_actor(), person_id=scenario.admin.id)
+        db.run(disable_person, make_system_actor(), person_id=account.admin.id)
     with pytest.raises(Conflict):  # an administrator who is disabled does not count
-        db.run(end_seat, make_system_actor(), seat_id=scenario.admin_seat.id)
+        db.run(end_seat, make_system_actor(), seat_id=account.admin_seat.id)
 
 
 @pytest.mark.both_databases
-def test_administrators_disabling_each_other_concurrently_leaves_one(scenario):
+def test_administrators_disabling_each_other_concurrently_leaves_one(account):
     from portal.core.errors import Conflict
 
     barrier, outcomes = threading.Barrier(2), []
@@ -516,7 +516,7 @@ def test_administrators_disabling_each_other_concurrently_leaves_one(scenario):
         except Conflict:
             outcomes.append("refused")
 
-    pairs = [(scenario.admin, scenario.user), (scenario.user, scenario.admin)]
+    pairs = [(account.admin, account.user), (account.user, account.admin)]
     threads = [threading.Thread(target=work, args=pair) for pair in pairs]
     [thread.start() for thread in threads]
     [thread.join(60) for thread in threads]
@@ -524,26 +524,26 @@ def test_administrators_disabling_each_other_concurrently_leaves_one(scenario):
 
 
 @pytest.mark.variation
-def test_seats_of_disabled_user_are_listed_but_inactive(scenario):
+def test_seats_of_disabled_user_are_listed_but_inactive(account):
     assert len(db.read(lambda s, _a: list_active_seats(s, None), make_system_actor())) == 2
-    db.run(disable_person, scenario.actor, person_id=scenario.user.id)
+    db.run(disable_person, account.actor, person_id=account.user.id)
     assert [
         seat.person_id for seat in db.read(lambda s, _a: list_active_seats(s, None), make_system_actor())
-    ] == [scenario.admin.id]
+    ] == [account.admin.id]
     assert len(db.read(list_seats, make_system_actor(), member_id=None)) == 2
 
 
 @pytest.mark.hostile("session")
-def test_disabling_account_requires_step_up_for_that_account(scenario):
+def test_disabling_account_requires_step_up_for_that_account(account):
     from portal.core.actor import StepUpProof
 
-    actor = make_actor(Role.administrator, person_id=scenario.admin.id)
-    wrong_proof = StepUpProof(Permission.person_manage, step_up_binding(scenario.admin.id), actor.at)
+    actor = make_actor(Role.administrator, person_id=account.admin.id)
+    wrong_proof = StepUpProof(Permission.person_manage, step_up_binding(account.admin.id), actor.at)
     with pytest.raises(StepUpRequiredError):
         db.run(
             disable_person,
-            make_actor(Role.administrator, person_id=scenario.admin.id, proof=wrong_proof),
-            person_id=scenario.user.id,
+            make_actor(Role.administrator, person_id=account.admin.id, proof=wrong_proof),
+            person_id=account.user.id,
         )
 
 
@@ -555,24 +555,24 @@ def list_event_kinds(person) -> list[str]:
 
 
 @pytest.mark.variation
-def test_user_sees_own_account_events(scenario):
-    anonymous = Browser(scenario.app)
+def test_user_sees_own_account_events(account):
+    anonymous = Browser(account.app)
     anonymous.post("/sign-in", 422, email=EMAIL.upper(), password="wrong")
-    scenario.run_as_admin(grant_roles, seat_id=scenario.seat.id, roles=[Role.counsel])
-    scenario.browser.sign_in(EMAIL, PASSWORD)
-    assert list_event_kinds(scenario.user)[:3] == ["signed_in", "seat_changed", "failed"]
-    page = scenario.browser.get("/account/events")
+    account.run_as_admin(grant_roles, seat_id=account.seat.id, roles=[Role.counsel])
+    account.browser.sign_in(EMAIL, PASSWORD)
+    assert list_event_kinds(account.user)[:3] == ["signed_in", "seat_changed", "failed"]
+    page = account.browser.get("/account/events")
     assert "Failed sign-in" in page
     assert "Another authorised user" in page
 
 
 @pytest.mark.variation
-def test_account_events_exclude_other_users_events(scenario):
-    assert list_event_kinds(scenario.admin) == ["seat_given"]
+def test_account_events_exclude_other_users_events(account):
+    assert list_event_kinds(account.admin) == ["seat_given"]
 
 
-def test_account_events_are_purged_and_those_of_unknown_accounts_sooner(scenario):
-    anonymous = Browser(scenario.app)
+def test_account_events_are_purged_and_those_of_unknown_accounts_sooner(account):
+    anonymous = Browser(account.app)
     for email in (EMAIL, "nobody@alliance.example"):
         anonymous.post("/sign-in", 422, email=email, password="wrong")
 
@@ -584,4 +584,4 @@ def test_account_events_are_purged_and_those_of_unknown_accounts_sooner(scenario
     db.run(purge.purge_expired_data, system_actor(datetime.now(UTC) + timedelta(days=2)))
     assert count() == 1
     db.run(purge.purge_expired_data, system_actor(datetime.now(UTC) + timedelta(days=91)))
-    assert list_event_kinds(scenario.user) == []
+    assert list_event_kinds(account.user) == []

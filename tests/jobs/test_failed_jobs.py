@@ -12,12 +12,8 @@ from portal.jobs.models import Job
 from portal.jobs.worker import Worker
 from portal.notifications.views import JOB_LABELS
 from portal.worker import make_worker
-from tests.signoffs.conftest import make_scenario
-from tests.support.scenarios.voting_site import site
 
 pytestmark = pytest.mark.variation
-
-__all__ = ["make_scenario", "site"]
 
 
 @pytest.fixture

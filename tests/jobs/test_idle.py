@@ -22,7 +22,7 @@ from portal.jobs.worker import IDLE_AFTER, IDLE_CHECK_INTERVAL, POLL_INTERVAL, P
 from portal.notifications import delivery, mailer, outbox
 from portal.notifications.models import Message, MessageState
 from portal.worker import make_worker
-from tests.letters.world import open_test_installation
+from tests.support.installations import open_test_installation
 from tests.support.tiers import PATIENCE
 
 pytestmark = pytest.mark.both_databases

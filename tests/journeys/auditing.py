@@ -12,9 +12,9 @@ from portal.app import create_app
 from portal.config.environment import from_environment
 from portal.rehearsal import demo, demo_letter
 from portal.rehearsal.inputs import load_example_association
-from tests.cli.runner import restoring_globals
 from tests.support.audit.closing import run_audit
 from tests.support.audit.wishes import Wishes
+from tests.support.cli.runner import restoring_globals
 from tests.support.servers import RunningPortal
 
 NAMING_LABELS = {

@@ -9,6 +9,7 @@ from playwright.sync_api import Browser
 
 from tests.browser.site import Site, site
 from tests.journeys.auditing import audit_journey
+from tests.journeys.journey import Journey
 from tests.support.association import create_association
 from tests.support.audit.wishes import Wishes
 from tests.support.servers import RunningPortal, launch_browser, running_portal
@@ -54,3 +55,16 @@ def portal_env() -> dict[str, str]:
 def empty_portal(tmp_path: Path, portal_env: dict[str, str]) -> Iterator[RunningPortal]:
     with running_portal(tmp_path / "portal", fast=True, **portal_env) as running:
         yield running
+
+
+@pytest.fixture
+def start_journey(browser, tmp_path, empty_portal, wishes):
+    """Yield a function that starts a journey. Afterwards, assert that no user met a problem."""
+    journeys = []
+
+    def start(language="en", *, plain=False):
+        journeys.append(Journey(browser, empty_portal, tmp_path, language, wishes, plain=plain))
+        return journeys[-1]
+
+    yield start
+    assert [problem for journey in journeys for user in journey.users for problem in user.problems] == []

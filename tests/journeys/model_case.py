@@ -19,7 +19,7 @@ from PIL import Image
 from portal.drafting.wizard import examples
 from tests.support.audit.contents import Email, read_emails
 from tests.support.audit.wishes import Wishes
-from tests.upgrade.client import CODE_PATTERN, LINK_PATTERN
+from tests.support.client import CODE_PATTERN, LINK_PATTERN
 from tests.walk.installation import Installation
 
 START = datetime.fromisoformat("2026-11-09T10:00+09:00")

@@ -25,8 +25,8 @@ from tests.application.demo_after_issue import _approve, _signatories, _staff, a
 from tests.browser import pages
 from tests.browser.site import Site, Visitor, site
 from tests.journeys.people import Person
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.audit.wishes import Wishes
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.programs import npm_packages
 
 pytestmark = [pytest.mark.soak, pytest.mark.browser]

@@ -13,14 +13,12 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from portal.drafting.wizard import examples
-from tests.application.html_checks import page, read_text_areas
-from tests.drafting.letters import FINISHED
-from tests.lib.pdf.poppler import extract_pdf_text
-from tests.support.scenarios.http_journey import PASSWORD, User, installation, run_worker, set_up_association
+from tests.support.client import Browser
+from tests.support.drafting.letters import FINISHED
+from tests.support.html_checks import page, read_text_areas
+from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.scenarios.http_journey import PASSWORD, User, run_worker, set_up_association
 from tests.support.tiers import DATABASES
-from tests.upgrade.client import Browser
-
-__all__ = ["installation"]  # fixtures
 
 COMPANIES = {
     "naoko@takahashi-eizo.example": (
@@ -39,8 +37,8 @@ COMPANIES = {
 APPROVAL = {"decision": "approve", "text": "y", "mandate": "y", "naming": "public", "listing": "public"}
 
 
-def test_campaign_runs_over_http_from_setup_to_verified_letter(installation, wishes):
-    app, first_invitation = installation
+def test_campaign_runs_over_http_from_setup_to_verified_letter(new_portal, wishes):
+    app, first_invitation = new_portal
     staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
     officer = set_up_association(staff)
     signers = [add_member(staff, email) for email in COMPANIES]
@@ -74,9 +72,9 @@ def test_campaign_runs_over_http_from_setup_to_verified_letter(installation, wis
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("installation", DATABASES, indirect=True)
-def test_pasted_finished_letter_is_sealed_with_each_part_in_its_place(installation, wishes):
-    app, first_invitation = installation
+@pytest.mark.parametrize("new_portal", DATABASES, indirect=True)
+def test_pasted_finished_letter_is_sealed_with_each_part_in_its_place(new_portal, wishes):
+    app, first_invitation = new_portal
     staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
     officer = set_up_association(staff)
     signer = add_member(staff, "naoko@takahashi-eizo.example")

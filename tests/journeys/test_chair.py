@@ -9,18 +9,9 @@ from datetime import UTC, datetime
 import pytest
 
 from portal.identity.mfa import totp
-from tests.ops.settings.fakes import running_mail_server
+from tests.journeys.journey import CODE, PASSWORD, PHONE, SIGN_LINK, enrol_authenticator
 from tests.support.drafting.word_files import make_file
-from tests.support.scenarios.browser_journey import (
-    CODE,
-    PASSWORD,
-    PHONE,
-    SIGN_LINK,
-    enrol_authenticator,
-    start,
-)
-
-__all__ = ["start"]  # fixtures
+from tests.support.ops.fakes import running_mail_server
 
 pytestmark = pytest.mark.browser
 
@@ -116,8 +107,10 @@ def deliver(journey, secretary):
     assert list(journey.mail.take("clerk@commission.example", r"\w")[1].iter_attachments())
 
 
-def test_first_letter_takes_few_steps_and_shows_little_besides_the_letter(start, smtp, record_property):
-    journey = start()
+def test_first_letter_takes_few_steps_and_shows_little_besides_the_letter(
+    start_journey, smtp, record_property
+):
+    journey = start_journey()
     axe, journey.axe = journey.axe, ""
     secretary = journey.create_portal(officer=CHAIR)
     prepare_letter(journey, secretary, smtp)

@@ -6,13 +6,11 @@ from email import message_from_bytes, policy
 import pytest
 
 from tests.journeys.counting import CountingUser, Counts
-from tests.lib.pdf.poppler import extract_pdf_text
-from tests.support.journeys.first_week import Contact, import_and_invite
-from tests.support.journeys.links import enter_code, open_link
-from tests.support.scenarios.browser_journey import PHONE, SIGN_LINK, start
+from tests.journeys.first_week import Contact, import_and_invite
+from tests.journeys.journey import PHONE, SIGN_LINK
+from tests.journeys.links import enter_code, open_link
+from tests.support.pdf.poppler import extract_pdf_text
 from tools.datasets import TEST_DATA
-
-__all__ = ["start"]  # fixtures
 
 pytestmark = pytest.mark.browser
 
@@ -211,12 +209,12 @@ def run_journey(journey, companies):
     send_second_letter(journey, secretary, signers | {company: email for email, company in others.items()})
 
 
-def test_people_change_before_and_after_a_letter_is_sent(start):
-    run_journey(start(), [*COMPANIES, "Wren Audio Ltd"])
+def test_people_change_before_and_after_a_letter_is_sent(start_journey):
+    run_journey(start_journey(), [*COMPANIES, "Wren Audio Ltd"])
 
 
 @pytest.mark.soak
 @pytest.mark.shared("catalogue")
-def test_people_change_with_a_real_member_list(start):
+def test_people_change_with_a_real_member_list(start_journey):
     with (TEST_DATA / "catalogue" / "members.csv").open(encoding="utf-8-sig") as file:
-        run_journey(start(), [row["name_en"] for row in csv.DictReader(file)])
+        run_journey(start_journey(), [row["name_en"] for row in csv.DictReader(file)])

@@ -20,10 +20,10 @@ from tests.browser import pages
 from tests.browser.scenes.votes import correct_typo
 from tests.browser.site import Site, site
 from tests.journeys.keyboard import KeyboardUser
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
-from tests.signoffs.scenario import CONSENTS
 from tests.support.arguments import make_submitted
 from tests.support.audit.wishes import Wishes
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.scenario import CONSENTS
 
 pytestmark = pytest.mark.browser
 

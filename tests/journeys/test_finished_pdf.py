@@ -3,11 +3,9 @@
 import pytest
 from playwright.sync_api import expect
 
-from tests.lib.pdf.poppler import extract_pdf_text
+from tests.journeys.journey import SIGN_LINK, SIGNERS
+from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.pdf_files import make_pdf
-from tests.support.scenarios.browser_journey import SIGN_LINK, SIGNERS, start
-
-__all__ = ["start"]  # fixtures
 
 pytestmark = [pytest.mark.browser, pytest.mark.soak]
 
@@ -44,8 +42,8 @@ def verify(journey, secretary, approved=b"", label="Download letter (PDF)"):
     return extract_pdf_text(file.read_bytes())
 
 
-def test_replaced_pdf_is_sealed_as_approved_and_takes_a_late_signer(start):
-    journey = start()
+def test_replaced_pdf_is_sealed_as_approved_and_takes_a_late_signer(start_journey):
+    journey = start_journey()
     secretary = journey.set_up()
     secretary.press("New letter")
     secretary.fill("Recipient", "Harbour Commission")

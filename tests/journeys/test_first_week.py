@@ -4,12 +4,10 @@ import csv
 
 import pytest
 
-from tests.lib.pdf.poppler import extract_pdf_text
-from tests.support.journeys.first_week import Contact, import_and_invite
-from tests.support.scenarios.browser_journey import PHONE, start
+from tests.journeys.first_week import Contact, import_and_invite
+from tests.journeys.journey import PHONE
+from tests.support.pdf.poppler import extract_pdf_text
 from tools.datasets import TEST_DATA
-
-__all__ = ["start"]  # fixtures
 
 pytestmark = pytest.mark.browser
 STAFF_CORRECTION = "Northgate Studios, Inc."
@@ -87,16 +85,16 @@ def run_first_week(journey, contacts, corrected_name):
         assert name in text
 
 
-def test_invited_members_sign_in_approve_and_download(start):
-    run_first_week(start(), CONTACTS, "Lantern Games LLC")
+def test_invited_members_sign_in_approve_and_download(start_journey):
+    run_first_week(start_journey(), CONTACTS, "Lantern Games LLC")
 
 
 @pytest.mark.soak
 @pytest.mark.shared("catalogue")
-def test_first_week_with_a_real_member_list(start):
+def test_first_week_with_a_real_member_list(start_journey):
     with (TEST_DATA / "catalogue" / "members.csv").open(encoding="utf-8-sig") as file:
         rows = list(csv.DictReader(file))
     contacts = [Contact(row["name_en"], "Aiko Mori", "Counsel", row["contact_email"]) for row in rows]
     run_first_week(
-        start(), [contacts[0]._replace(company="Misspelt Ltd"), *contacts[1:]], contacts[0].company
+        start_journey(), [contacts[0]._replace(company="Misspelt Ltd"), *contacts[1:]], contacts[0].company
     )

@@ -5,12 +5,12 @@ import json
 
 import pytest
 
-from tests.application.html_checks import page
-from tests.lib.pdf.poppler import extract_pdf_text
-from tests.support.journeys.joint_issuers import LETTER, press, sign
-from tests.support.scenarios.http_journey import PASSWORD, User, installation, run_worker, set_up_association  # noqa: F401 - a fixture
+from tests.journeys.joint_issuers import LETTER, press, sign
+from tests.support.client import Browser
+from tests.support.html_checks import page
+from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.scenarios.http_journey import PASSWORD, User, run_worker, set_up_association
 from tests.support.tiers import DATABASES
-from tests.upgrade.client import Browser
 
 pytestmark = [pytest.mark.integration, pytest.mark.soak]
 
@@ -34,9 +34,9 @@ def send_letter(staff: User) -> None:
     staff.open_page(review).submit_form(send="1")
 
 
-@pytest.mark.parametrize("installation", DATABASES, indirect=True)
-def test_joint_issuers_sign_by_link_and_are_published_as_equals(installation, wishes):  # noqa: F811
-    app, first_invitation = installation
+@pytest.mark.parametrize("new_portal", DATABASES, indirect=True)
+def test_joint_issuers_sign_by_link_and_are_published_as_equals(new_portal, wishes):
+    app, first_invitation = new_portal
     staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
     officer = set_up_association(staff)
     staff.open_page("/settings/assurance").submit_form(level="standard", password=PASSWORD)

@@ -6,13 +6,11 @@ from urllib.parse import urljoin
 
 import pytest
 
-from tests.cli.runner import run_command
-from tests.lib.pdf.poppler import extract_pdf_text
-from tests.support.scenarios.browser_journey import LATE_COMPANY, LATE_EMAIL, PASSWORD, SIGNERS, start
+from tests.journeys.journey import LATE_COMPANY, LATE_EMAIL, PASSWORD, SIGNERS
+from tests.support.cli.runner import run_command
+from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.server_clock import shared_clock
 from tests.support.servers import running_portal
-
-__all__ = ["start"]  # fixtures
 
 pytestmark = pytest.mark.browser
 
@@ -137,8 +135,8 @@ def read_verified_letter(journey, officer):
     return text
 
 
-def test_mistakes_after_sending_cost_no_signature(start, advance):
-    journey = start()
+def test_mistakes_after_sending_cost_no_signature(start_journey, advance):
+    journey = start_journey()
     axe, journey.axe = journey.axe, ""  # Other journeys check the pages of the main path.
     officer = journey.set_up()
     journey.start_letter(officer, works=True, text=LETTER)

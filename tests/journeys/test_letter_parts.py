@@ -5,12 +5,12 @@ import json
 
 import pytest
 
+from tests.journeys.joint_issuers import LETTER, press, sign
+from tests.support.client import Browser
 from tests.support.drafting.images import list_image_urls
-from tests.support.journeys.joint_issuers import LETTER, press, sign
-from tests.support.scenarios.http_journey import PASSWORD, User, installation, run_worker, set_up_association  # noqa: F401 - a fixture
+from tests.support.scenarios.http_journey import PASSWORD, User, run_worker, set_up_association
 from tests.support.scenarios.images import make_image
 from tests.support.tiers import DATABASES
-from tests.upgrade.client import Browser
 
 pytestmark = pytest.mark.integration
 
@@ -32,9 +32,9 @@ def assert_in_order(text: str, *parts: str) -> None:
         text = text.partition(part)[2]
 
 
-@pytest.mark.parametrize("installation", DATABASES, indirect=True)
-def test_image_and_parts_reach_the_personal_link_and_the_public_page(installation, wishes):  # noqa: F811
-    app, first_invitation = installation
+@pytest.mark.parametrize("new_portal", DATABASES, indirect=True)
+def test_image_and_parts_reach_the_personal_link_and_the_public_page(new_portal, wishes):
+    app, first_invitation = new_portal
     staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
     officer = set_up_association(staff)
     staff.open_page("/settings/assurance").submit_form(level="standard", password=PASSWORD)

@@ -6,7 +6,7 @@ The counts are pages shown / form submissions / credential prompts. Run with ``-
 import pytest
 
 from tests.journeys.counting import Counts
-from tests.support.scenarios.browser_journey import (
+from tests.journeys.journey import (
     LATE_COMPANY,
     LATE_EMAIL,
     PASSWORD,
@@ -14,10 +14,7 @@ from tests.support.scenarios.browser_journey import (
     SIGN_LINK,
     SIGNERS,
     enrol_authenticator,
-    start,
 )
-
-__all__ = ["start"]  # fixtures
 
 pytestmark = pytest.mark.browser
 
@@ -54,9 +51,9 @@ def report(row, counts):
     assert counts.is_within(GOALS[row]), f"{row}: {counts}"
 
 
-def test_first_letter_reaches_the_recipient_in_15_pages_and_11_submissions(start):
+def test_first_letter_reaches_the_recipient_in_15_pages_and_11_submissions(start_journey):
     """A separate chair, who opens the invitation once the letter is ready, and one typed member."""
-    journey, member, recipient = start(), "aiko@harbour.example", "clerk@commission.example"
+    journey, member, recipient = start_journey(), "aiko@harbour.example", "clerk@commission.example"
     journey.axe = ""  # The next test checks these pages.
     chair = journey.add_user("makoto@printers.example")
     secretary = journey.create_portal(officer=chair.email)
@@ -79,8 +76,8 @@ def test_first_letter_reaches_the_recipient_in_15_pages_and_11_submissions(start
     assert sum(one.submissions for one in counts) <= 11
 
 
-def test_every_role_stays_within_its_page_and_prompt_budget(start):
-    journey = start()
+def test_every_role_stays_within_its_page_and_prompt_budget(start_journey):
+    journey = start_journey()
     officer = journey.add_user("makoto@printers.example")
     secretary = journey.create_portal(officer=officer.email)
     officer.open(journey.mail.take(officer.email, r"https?://\S+/invitation/\S+")[0])
@@ -114,8 +111,8 @@ def test_every_role_stays_within_its_page_and_prompt_budget(start):
     ids=["in Japanese", "by keyboard without JavaScript"],
 )
 @pytest.mark.soak
-def test_single_staff_user_can_add_late_signer_and_issue_letter(start, language, plain):
-    journey = start(language, plain=plain)
+def test_single_staff_user_can_add_late_signer_and_issue_letter(start_journey, language, plain):
+    journey = start_journey(language, plain=plain)
     secretary = journey.set_up()
     journey.send_letter(secretary, ["aiko@harbour.example"], works=True)
     secretary.activate(secretary.page.locator("summary", has_text=secretary.translate("Add company")))
@@ -133,8 +130,8 @@ def test_single_staff_user_can_add_late_signer_and_issue_letter(start, language,
 
 @pytest.mark.parametrize("plain", [False, True])
 @pytest.mark.soak
-def test_signer_table_adds_similarly_named_company_and_corrects_typo(start, plain):
-    journey = start(plain=plain)
+def test_signer_table_adds_similarly_named_company_and_corrects_typo(start_journey, plain):
+    journey = start_journey(plain=plain)
     secretary = journey.set_up()
     journey.send_letter(secretary, SIGNERS)
     secretary.open(journey.portal.url)

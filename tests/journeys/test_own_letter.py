@@ -20,10 +20,10 @@ from portal.drafting.prosemirror import EditorMode, json_to_source, source_to_js
 from portal.members.registry.service import create_member
 from portal.members.registry.validation import MemberRow
 from portal.rehearsal import scenario
-from tests.drafting.letters import ENGLISH
 from tests.drafting.strategies import full_letter_texts, letter_texts, without_ids
 from tests.journeys import setup_steps
 from tests.journeys.people import open_user_browser, place_cursor
+from tests.support.drafting.letters import ENGLISH
 from tests.support.drafting.pasted_text import WORD_HTML
 from tests.support.programs import require_program
 from tests.support.scenarios.images import make_image

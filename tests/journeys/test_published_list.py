@@ -7,12 +7,12 @@ import re
 
 import pytest
 
-from tests.lib.pdf.poppler import extract_pdf_text
+from tests.journeys.joint_issuers import LETTER, choose_naming, press
 from tests.support.audit.wishes import Wishes
-from tests.support.journeys.joint_issuers import LETTER, choose_naming, press
-from tests.support.scenarios.http_journey import PASSWORD, User, installation, run_worker, set_up_association  # noqa: F401 - a fixture
+from tests.support.client import CODE_PATTERN, Browser, find_in_outbox
+from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.scenarios.http_journey import PASSWORD, User, run_worker, set_up_association
 from tests.support.tiers import DATABASES
-from tests.upgrade.client import CODE_PATTERN, Browser, find_in_outbox
 
 pytestmark = pytest.mark.integration
 
@@ -62,9 +62,9 @@ def sign_from_new_browser(signer: User, wishes: Wishes, naming: str) -> str:
     return confirmation
 
 
-@pytest.mark.parametrize("installation", DATABASES, indirect=True)
-def test_letter_cites_published_list_with_confirmed_matches_of_named_members(installation, wishes):  # noqa: F811
-    app, first_invitation = installation
+@pytest.mark.parametrize("new_portal", DATABASES, indirect=True)
+def test_letter_cites_published_list_with_confirmed_matches_of_named_members(new_portal, wishes):
+    app, first_invitation = new_portal
     staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
     officer = set_up_association(staff)
     staff.open_page("/settings/assurance").submit_form(level="standard", password=PASSWORD)

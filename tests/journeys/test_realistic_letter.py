@@ -11,11 +11,8 @@ import sys
 import pytest
 from playwright.sync_api import expect
 
-from tests.cli.runner import build_environment
 from tests.journeys.counting import Counts
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
-from tests.notifications.relay import Relay
-from tests.support.journeys.realistic_letter import (
+from tests.journeys.realistic_letter import (
     Company,
     enter_code,
     expand,
@@ -23,10 +20,10 @@ from tests.support.journeys.realistic_letter import (
     rewrite,
     submit_list,
 )
+from tests.support.cli.runner import build_environment
+from tests.support.notifications.relay import Relay
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.scenarios.bounce_reports import make_report
-from tests.support.scenarios.browser_journey import start
-
-__all__ = ["start"]
 
 pytestmark = pytest.mark.browser
 
@@ -273,10 +270,10 @@ def send_to_recipient(journey, secretary, relay):
 
 
 @pytest.mark.soak
-def test_six_companies_take_a_letter_from_comments_to_publication(start, relay, shared_data):
+def test_six_companies_take_a_letter_from_comments_to_publication(start_journey, relay, shared_data):
     companies = build_companies(shared_data / "catalogue" / "works")
     harbour, northgate, aoba, phare, kumo, delta = companies
-    journey = start()
+    journey = start_journey()
     secretary = journey.set_up()
     secretary.axe = ""
 

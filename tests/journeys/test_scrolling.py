@@ -6,17 +6,8 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.journeys.counting import CountingUser
-from tests.support.scenarios.browser_journey import (
-    CODE,
-    PASSWORD,
-    SIGN_LINK,
-    SIGNERS,
-    enrol_authenticator,
-    start,
-)
+from tests.journeys.journey import CODE, PASSWORD, SIGN_LINK, SIGNERS, enrol_authenticator
 from tests.support.scenarios.images import make_image
-
-__all__ = ["start"]  # fixtures
 
 pytestmark = pytest.mark.browser
 
@@ -82,8 +73,8 @@ def approve(journey, member, naming):
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])
-def test_main_actions_are_reached_by_scrolling_the_page(start, language):
-    journey = start(language)
+def test_main_actions_are_reached_by_scrolling_the_page(start_journey, language):
+    journey = start_journey(language)
     journey.axe = ""  # Other journeys check these pages.
     secretary = journey.set_up(officer=CHAIR)
     send_letter(journey, secretary)

@@ -2,13 +2,11 @@
 
 import pytest
 
-from tests.cli.runner import run_command
 from tests.journeys.counting import Counts
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
-from tests.support.journeys.realistic_letter import Company, enter_code, expand, open_email
-from tests.support.scenarios.browser_journey import PASSWORD, PHONE, SIGNERS, start
-
-__all__ = ["start"]
+from tests.journeys.journey import PASSWORD, PHONE, SIGNERS
+from tests.journeys.realistic_letter import Company, enter_code, expand, open_email
+from tests.support.cli.runner import run_command
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 
 pytestmark = pytest.mark.browser
 
@@ -104,8 +102,8 @@ def check_files(secretary, named):
 
 
 @pytest.mark.soak
-def test_outsiders_sign_by_link_before_issue_and_through_the_public_page_after_it(start):
-    journey = start()
+def test_outsiders_sign_by_link_before_issue_and_through_the_public_page_after_it(start_journey):
+    journey = start_journey()
     secretary = journey.set_up()
     secretary.axe = ""
     link = send_with_link(journey, secretary)

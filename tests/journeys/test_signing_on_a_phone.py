@@ -3,10 +3,8 @@
 import pytest
 
 from tests.journeys.counting import Counts
-from tests.support.journeys.links import enter_code, open_link
-from tests.support.scenarios.browser_journey import CODE, PHONE, start
-
-__all__ = ["start"]  # fixtures
+from tests.journeys.journey import CODE, PHONE
+from tests.journeys.links import enter_code, open_link
 
 pytestmark = pytest.mark.browser
 
@@ -124,8 +122,8 @@ def record_emailed_yes(journey, secretary, company):
     assert secretary.take_counts() == Counts(2, 1, 0)
 
 
-def test_code_survives_what_happens_on_a_phone(start):
-    journey = start()
+def test_code_survives_what_happens_on_a_phone(start_journey):
+    journey = start_journey()
     secretary = journey.set_up()
     secretary.axe = ""
     journey.start_letter(secretary, works=True)

@@ -9,23 +9,20 @@ from playwright.sync_api import Browser, expect
 from portal import db
 from portal.identity.models import Person as Account
 from portal.identity.people import passwords
-from tests.identity.sso.conftest import setup
-from tests.identity.sso.world import TOKEN, SsoWorld, count_sign_in_rows, make_anonymous_actor
 from tests.journeys.people import Person, open_user_browser
 from tests.support.certified_provider import sign_in_at_provider
-from tests.support.db_snapshots import mark_as_migrated
-from tests.support.sso.certified import portal as company
+from tests.support.databases import stamp_revision
+from tests.support.sso.world import TOKEN, SsoWorld, count_sign_in_rows, make_anonymous_actor
 
-__all__ = ["company", "setup"]
 pytestmark = pytest.mark.browser
 PASSWORD = "four ginkgo leaves on my desk"
 
 
 @pytest.fixture
-def user(browser: Browser, company: SsoWorld) -> Iterator[Person]:
+def user(browser: Browser, certified_portal: SsoWorld) -> Iterator[Person]:
     """Yield a browser user who is signed in neither to the portal nor to the provider."""
-    mark_as_migrated(db.get_database())
-    person = open_user_browser(browser, company.url, email="aya@mizuki.example", password=PASSWORD)
+    stamp_revision(db.get_database())
+    person = open_user_browser(browser, certified_portal.url, email="aya@mizuki.example", password=PASSWORD)
     yield person
     # The provider's own pages load an external font, which this browser cannot reach.
     assert [message for message in person.browser_errors if "ERR_NAME_NOT_RESOLVED" not in message] == []
@@ -53,10 +50,12 @@ def sign_out(person: Person) -> None:
 
 
 @pytest.mark.soak
-def test_invitation_is_accepted_with_sso_and_user_can_sign_in_again(company: SsoWorld, user: Person) -> None:
-    company.update("DELETE FROM seat WHERE person_id = :id", id=company.aya)
-    company.update("DELETE FROM person WHERE id = :id", id=company.aya)
-    company.invite("aya@mizuki.example")
+def test_invitation_is_accepted_with_sso_and_user_can_sign_in_again(
+    certified_portal: SsoWorld, user: Person
+) -> None:
+    certified_portal.update("DELETE FROM seat WHERE person_id = :id", id=certified_portal.aya)
+    certified_portal.update("DELETE FROM person WHERE id = :id", id=certified_portal.aya)
+    certified_portal.invite("aya@mizuki.example")
     user.opens(f"/invitation/{TOKEN}")
     user.clicks("Accept with your Mizuki account")
     sign_in_at_provider(user, "aya")
@@ -77,8 +76,8 @@ def set_password(person_id: str) -> None:
     db.run(update, make_anonymous_actor())
 
 
-def test_sso_account_is_linked_and_unlinked_with_step_up(company: SsoWorld, user: Person) -> None:
-    set_password(company.aya)
+def test_sso_account_is_linked_and_unlinked_with_step_up(certified_portal: SsoWorld, user: Person) -> None:
+    set_password(certified_portal.aya)
     user.opens("/sign-in")
     user.fills("Email address", user.email)
     user.fills("Password", PASSWORD)
@@ -115,18 +114,18 @@ def test_sso_account_is_linked_and_unlinked_with_step_up(company: SsoWorld, user
     ],
 )
 def test_rejected_sso_sign_in_shows_reason_and_creates_no_session(
-    company: SsoWorld,
+    certified_portal: SsoWorld,
     user: Person,
     login: str,
     invited: str,
     message: str,
 ) -> None:
-    company.invite(invited)
+    certified_portal.invite(invited)
     user.opens(f"/invitation/{TOKEN}")
     user.clicks("Accept with your Mizuki account")
     sign_in_at_provider(user, login)
     next_step = "Email me a code" if login == "una" else "Back to sign-in"
     user.sees(message, "Details for your IT department", next_step)
-    assert count_sign_in_rows() == company.before
+    assert count_sign_in_rows() == certified_portal.before
     user.opens("/account")
     expect(user.page).to_have_url(re.compile("/sign-in"))

@@ -7,13 +7,13 @@ import zipfile
 
 import pytest
 
-from tests.application.crawl import crawl
-from tests.lib.pdf.poppler import extract_pdf_text
+from tests.journeys.joint_issuers import press, sign
 from tests.support.audit.wishes import Wishes
-from tests.support.journeys.joint_issuers import press, sign
-from tests.support.scenarios.http_journey import PASSWORD, User, installation, run_worker, set_up_association  # noqa: F401 - a fixture
+from tests.support.client import Browser, find_in_outbox
+from tests.support.crawl import crawl
+from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.scenarios.http_journey import PASSWORD, User, run_worker, set_up_association
 from tests.support.tiers import DATABASES, SOAK
-from tests.upgrade.client import Browser, find_in_outbox
 
 pytestmark = [pytest.mark.integration, pytest.mark.soak]
 
@@ -64,9 +64,9 @@ def add_late_signer(staff: User, officer: User, late: User, issue: str, wishes: 
     run_worker(staff.app)
 
 
-@pytest.mark.parametrize("installation", DATABASES, indirect=True)
-def test_statement_is_issued_in_one_edition_then_published_and_verified(installation, wishes):  # noqa: F811
-    app, first_invitation = installation
+@pytest.mark.parametrize("new_portal", DATABASES, indirect=True)
+def test_statement_is_issued_in_one_edition_then_published_and_verified(new_portal, wishes):
+    app, first_invitation = new_portal
     staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
     officer = set_up_association(staff)
     staff.open_page("/settings/assurance").submit_form(level="standard", password=PASSWORD)

@@ -20,15 +20,13 @@ from portal.signoffs.models import Round
 from portal.signoffs.rounds.closing import close_due_rounds
 from tests.journeys.auditing import open_app
 from tests.journeys.counting import Counts
+from tests.journeys.journey import CODE, PHONE, SIGN_LINK
 from tests.journeys.people import place_cursor
-from tests.lib.pdf.poppler import extract_pdf_text
+from tests.journeys.realistic_letter import Company, enter_code, rewrite, submit_list
 from tests.support.audit.contents import read_emails
 from tests.support.audit.inventory import list_rows
 from tests.support.audit.readers import run_worker
-from tests.support.journeys.realistic_letter import Company, enter_code, rewrite, submit_list
-from tests.support.scenarios.browser_journey import CODE, PHONE, SIGN_LINK, start
-
-__all__ = ["start"]
+from tests.support.pdf.poppler import extract_pdf_text
 
 pytestmark = pytest.mark.browser
 
@@ -59,7 +57,7 @@ def portal_env():
 
 
 @pytest.fixture
-def app(empty_portal):
+def local_app(empty_portal):
     with open_app([empty_portal]) as opened:
         yield opened
 
@@ -228,14 +226,14 @@ def run_late_letter(journey, secretary, app):
     return texts
 
 
-def test_later_letters_reuse_lists_and_keep_signatures_past_a_deadline(start, app):
-    journey = start()
+def test_later_letters_reuse_lists_and_keep_signatures_past_a_deadline(start_journey, local_app):
+    journey = start_journey()
     journey.axe = ""
     secretary = journey.set_up()
     letters = {
         FIRST: run_first_letter(journey, secretary),
         COPY: run_copy(journey, secretary),
-        LATE: run_late_letter(journey, secretary, app),
+        LATE: run_late_letter(journey, secretary, local_app),
     }
 
     for subject, texts in letters.items():

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.application.html_checks import read_text_areas
-from tests.drafting.docx.word_editor import W, repack_docx
-from tests.lib.pdf.poppler import extract_pdf_text
-from tests.support.scenarios.http_journey import PASSWORD, User, installation, run_worker, set_up_association  # noqa: F401 - a fixture
-from tests.upgrade.client import CODE_PATTERN, find_in_outbox
+from tests.support.client import CODE_PATTERN, find_in_outbox
+from tests.support.drafting.word_editor import W, repack_docx
+from tests.support.html_checks import read_text_areas
+from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.scenarios.http_journey import PASSWORD, User, run_worker, set_up_association
 
 pytestmark = pytest.mark.integration
 
@@ -51,9 +51,9 @@ def compact(*lines):
     return "".join("".join(lines).split())
 
 
-@pytest.mark.parametrize("installation", ["sqlite"], indirect=True)
-def test_two_files_are_signed_issued_and_sent_without_editing(installation, wishes):  # noqa: F811
-    app, first_invitation = installation
+@pytest.mark.parametrize("new_portal", ["sqlite"], indirect=True)
+def test_two_files_are_signed_issued_and_sent_without_editing(new_portal, wishes):
+    app, first_invitation = new_portal
     outbox = app.extensions["rensho-settings"].outbox_dir
     staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
     officer = set_up_association(staff)

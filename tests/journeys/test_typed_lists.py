@@ -2,9 +2,7 @@
 
 import pytest
 
-from tests.support.scenarios.browser_journey import CODE, PHONE, SIGN_LINK, SIGNERS, start
-
-__all__ = ["start"]  # fixtures
+from tests.journeys.journey import CODE, PHONE, SIGN_LINK, SIGNERS
 
 pytestmark = pytest.mark.browser
 
@@ -31,8 +29,8 @@ def correct(member, wrong, right):
     assert right in member.page.inner_text("#signed-titles")
 
 
-def test_corrected_and_long_lists_are_sealed(start):
-    journey = start()
+def test_corrected_and_long_lists_are_sealed(start_journey):
+    journey = start_journey()
     journey.axe = ""  # Other journeys check these pages.
     secretary = journey.set_up()
     journey.send_letter(secretary, SIGNERS, works=True)

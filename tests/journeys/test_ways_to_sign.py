@@ -5,20 +5,10 @@ import csv
 import pytest
 
 from tests.journeys.counting import Counts
+from tests.journeys.journey import CODE, PASSWORD, PHONE, SIGN_LINK, SIGNERS, enrol_authenticator
 from tests.support.certified_provider import CLIENT, SECRET, run_certified_provider, sign_in_at_provider
-from tests.support.scenarios.browser_journey import (
-    CODE,
-    PASSWORD,
-    PHONE,
-    SIGN_LINK,
-    SIGNERS,
-    enrol_authenticator,
-    start,
-)
 from tests.support.servers import free_port
 from tools.datasets import TEST_DATA
-
-__all__ = ["start"]  # fixtures
 
 pytestmark = pytest.mark.browser
 
@@ -130,15 +120,15 @@ def sign_in_every_way(journey, signers):
         assert own.read_bytes() == (journey.folder / "letter.pdf").read_bytes()
 
 
-def test_link_code_password_and_provider_seal_the_same_entry_and_works(start):
-    sign_in_every_way(start(), SIGNERS | {BY_SSO: "Mizuki Publishing Inc., Mina Mizuki"})
+def test_link_code_password_and_provider_seal_the_same_entry_and_works(start_journey):
+    sign_in_every_way(start_journey(), SIGNERS | {BY_SSO: "Mizuki Publishing Inc., Mina Mizuki"})
 
 
 @pytest.mark.soak
 @pytest.mark.shared("catalogue")
-def test_every_way_to_sign_with_a_real_member_list(start):
+def test_every_way_to_sign_with_a_real_member_list(start_journey):
     with (TEST_DATA / "catalogue" / "members.csv").open(encoding="utf-8-sig") as file:
         rows = list(csv.DictReader(file))
     emails = [*WORKS, *(row["contact_email"] for row in rows[len(WORKS) :])]
     signers = {email: f"{row['name_en']}, Aiko Mori" for email, row in zip(emails, rows, strict=True)}
-    sign_in_every_way(start(), signers)
+    sign_in_every_way(start_journey(), signers)

@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-from tests.drafting.docx.word_editor import WordSimulator
 from tests.journeys.keyboard import KeyboardUser
+from tests.support.drafting.word_editor import WordSimulator
 
 
 def propose_wording(naoko: KeyboardUser) -> None:

@@ -20,13 +20,13 @@ from portal.letters.record.schema import LAYOUT
 from portal.lib.pdf.image_resize import resize_to_jpeg, resize_to_png
 from portal.lib.pdf.images import describe_image, read_image
 from portal.rehearsal.inputs import EXAMPLE
-from tests.lib.pdf.examples import (
+from tests.support.certificates import make_certificate_record
+from tests.support.pdf.examples import (
     MEMBERS,
     make_projection,
     make_schedule_csv,
     make_work_rows,
 )
-from tests.support.certificates import make_certificate_record
 
 GOLDEN = Path(__file__).with_name("golden")
 LANGUAGES = (("en",), ("ja",), ("en", "ja"))

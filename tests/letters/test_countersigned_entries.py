@@ -26,14 +26,14 @@ from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.rounds.opening import add_to_roll
 from portal.signoffs.sign_on.supporters import list_all_supporters
 from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
-from tests.application.small_app import client_of
-from tests.faults.clients import hidden_fields
-from tests.lib.pdf.poppler import extract_pdf_text
-from tests.signoffs.requests.helpers import configure
-from tests.signoffs.scenario import CONSENTS, start_of_minute
+from tests.support.app import client_of
 from tests.support.arguments import countersigning_arguments
+from tests.support.html_checks import hidden_fields
+from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.queued_mail import list_mail
+from tests.support.scenario import CONSENTS
 from tests.support.scenarios.renames import rename_company
+from tests.support.signoffs.requests import configure
 
 PUBLIC = {**CONSENTS, "naming": "public"}
 
@@ -79,7 +79,7 @@ class Case:
 
 @pytest.fixture
 def case(app, make_scenario):
-    scenario = make_scenario(3, officers=2, at=start_of_minute())
+    scenario = make_scenario(3, officers=2, now=True)
     scenario.submissions.clear()
     return Case(app, scenario)
 

@@ -6,11 +6,9 @@ from portal import db
 from portal.letters.issuance import service as issuance
 from portal.members.registry.service import update_association_settings
 from portal.notifications.outbox import ATTACHMENTS_KEY
-from tests.signoffs.scenario import CONSENTS
 from tests.support.queued_mail import list_mail
-from tests.support.scenarios.voting_site import open_vote, site
-
-__all__ = ["site"]  # fixtures
+from tests.support.scenario import CONSENTS
+from tests.support.scenarios.voting_site import open_vote
 
 
 @pytest.mark.integration

@@ -19,14 +19,14 @@ from portal.lib.pdf.image_resize import resize_to_jpeg, resize_to_png
 from portal.lib.pdf.images import describe_image, read_image
 from portal.members.registry.paper import get_paper
 from portal.members.registry.service import get_association, set_association
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_with_new_seat, submit
-from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
-from tests.letters.seal_examples import AT, LOG, get_test_sealer, make_log_entry, make_log_proof
-from tests.signoffs.scenario import build_scenario
+from tests.support.app import client_with_new_seat, submit
+from tests.support.html_checks import page, text_of
+from tests.support.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
+from tests.support.letters.seal_examples import AT, LOG, get_test_sealer, make_log_entry, make_log_proof
+from tests.support.scenario import build_scenario
 from tests.support.scenarios.images import make_image
 from tests.support.verification import verify_bytes
-from tests.works.sample_lists import make_works_scenario
+from tests.support.works.sample_lists import make_works_scenario
 
 LOGO = resize_to_png(make_image(colour="navy"), (100, 100))
 STILL = resize_to_jpeg(make_image(colour="orange"), (100, 100))

@@ -7,8 +7,8 @@ from portal.letters.pdf.letter import render_letter_pdf
 from portal.members.names import OrderRule
 from portal.signoffs.dto import RollLine
 from portal.signoffs.rounds.frame import describe_signatory_order
-from tests.lib.pdf.examples import make_projection, make_schedule_csv
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.pdf.examples import make_projection, make_schedule_csv
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 
 
 def describe(rule, name, reading="", layout=7):

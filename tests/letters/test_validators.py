@@ -15,16 +15,16 @@ from portal.letters.seal.signer import load_sealer, seal_pdf
 from portal.letters.seal.timestamps import TimestampAuthority
 from portal.rehearsal import example_letters
 from tests.letters.authorities import FakeAuthorities
-from tests.letters.seal_examples import AT, make_example_projection, render_stub_pdf
 from tests.letters.specimens import SPECIMENS
-from tests.lib.pdf.examples import (
+from tests.support.letters.long_table import LONG_TABLE, render
+from tests.support.letters.seal_examples import AT, make_example_projection, render_stub_pdf
+from tests.support.pdf.examples import (
     MEMBERS,
     make_projection,
     make_sample_letter,
     make_schedule_csv,
     make_work_rows,
 )
-from tests.support.letters.long_table import LONG_TABLE, render
 from tests.support.programs import jars, require_program
 from tests.support.tiers import SOAK
 

@@ -22,8 +22,8 @@ from portal.members.authority_rules import (
     sanitize_evidence_name,
 )
 from portal.members.models import AUTHORITY_MOVES, AuthorityState
-from tests.members.conftest import PDF
 from tests.support.members.authority_files import HTML, SVG, png
+from tests.support.members.factories import PDF
 
 AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 

@@ -17,9 +17,9 @@ from portal.members.registry.service import create_member
 from portal.members.registry.validation import MemberRow
 from portal.members.seats.service import add_seat
 from portal.members.setup.settings import change_assurance
-from tests.conftest import make_actor
-from tests.signoffs.scenario import AT, build_scenario
+from tests.support.actors import make_actor
 from tests.support.refusals import find_unrefused
+from tests.support.scenario import AT, build_scenario
 
 
 def list_calls(scenario, actor):

@@ -1,37 +1,13 @@
 """Fixtures that configure the mailer to write to a folder or to send to a mock server."""
 
-from pathlib import Path
-
 import pytest
 
 from portal.config.environment import from_environment
 from portal.notifications import mailer
-from portal.notifications.delivery import InboxMailer, create_mailer
-from portal.notifications.mailer import Mailer
-from tests.notifications.relay import Relay
+from portal.notifications.delivery import create_mailer
+from tests.support.signoffs.requests import open_vote
 
 SECRET = "a long secret of this test, more than 32 characters"
-
-
-@pytest.fixture
-def inbox(tmp_path: Path):
-    folder = tmp_path / "outbox"
-    mailer.configure_mailer(
-        Mailer(
-            backend=InboxMailer(folder),
-            sender="portal@alliance.example",
-            base_url="http://localhost:8000",
-            secret_key=SECRET,
-        )
-    )
-    return folder
-
-
-@pytest.fixture
-def relay():
-    server = Relay()
-    yield server
-    server.stop()
 
 
 @pytest.fixture
@@ -51,3 +27,8 @@ def configure(tmp_path, sqlite_database):
     yield configure_from
     for backend in backends:
         backend.close()
+
+
+@pytest.fixture
+def vote(site):
+    return open_vote(site.scenario)

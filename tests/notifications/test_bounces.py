@@ -15,11 +15,9 @@ from portal.notifications import bounces, dsn, outbox
 from portal.notifications.delivery import deliver_due
 from portal.notifications.models import MessageState
 from portal.notifications.smtp.transport import SmtpMailer
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 from tests.support.scenarios.bounce_reports import make_report, with_date
-from tests.support.scenarios.mail_queue import AT, enqueue_mail, list_message_rows, smtp, use_backend
-
-__all__ = ["smtp"]
+from tests.support.scenarios.mail_queue import AT, enqueue_mail, list_message_rows, use_backend
 
 
 def send_message(key="k", to="aya@mizuki.example"):
@@ -221,9 +219,9 @@ def test_rejected_recipient_fails_immediately_with_link_redacted(database, inbox
 
 @pytest.mark.variation
 def test_bounces_command_marks_message_as_bounced(database, tmp_path, monkeypatch):
-    from tests.identity.pages import small_app
+    from tests.support.app import create_test_app
 
-    app = small_app(tmp_path / "data")
+    app = create_test_app(tmp_path / "data")
     row = send_message()
     db.set_database(database)
     monkeypatch.setattr("portal.cli.mail.require_database", lambda: None)  # The tables come from the models.

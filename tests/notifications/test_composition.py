@@ -22,7 +22,8 @@ from portal.notifications.inbox import read_inbox_message
 from portal.notifications.mailer import Branding, Mailer, TemporaryMailError
 from portal.notifications.models import Message
 from portal.notifications.outbox import ATTACHMENTS_KEY, MailAttachment
-from tests.identity.pages import Browser, small_app
+from tests.support.app import create_test_app
+from tests.support.pages import Browser
 from tests.support.scenarios.mail_queue import GraphBackend
 
 AT = datetime(2026, 12, 1, tzinfo=UTC)
@@ -243,7 +244,7 @@ def test_unavailable_attachment_store_raises_temporary_mail_error(compose, store
 
 
 def test_the_inbox_serves_the_logo_and_attachments(database, tmp_path, store):
-    browser = Browser(small_app(tmp_path))
+    browser = Browser(create_test_app(tmp_path))
     branding = replace(BRANDING, logo=store.put(make_logo()))
     mailer.configure_mailer(replace(mailer.get_mailer(), branding=lambda: branding, files=store))
     message_id = db.run(

@@ -26,11 +26,8 @@ from tests.support.scenarios.mail_queue import (
     Backend,
     enqueue_mail,
     list_message_rows,
-    smtp,
     use_backend,
 )
-
-__all__ = ["smtp"]  # fixtures
 
 
 def read_inbox(folder: Path) -> list[email.message.EmailMessage]:

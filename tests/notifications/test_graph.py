@@ -31,9 +31,9 @@ from portal.notifications.queue_status import get_queue_status
 from portal.ops import alerts, jobs
 from portal.ops.monitoring import checks
 from portal.ops.settings import store
-from tests.identity.pages import small_app
-from tests.members.conftest import ASSOCIATION
-from tests.ops.backup.conftest import stamp_head_revision
+from tests.support.app import create_test_app
+from tests.support.databases import stamp_revision
+from tests.support.members.factories import ASSOCIATION
 from tests.support.microsoft import use_microsoft
 from tests.support.scenarios.mail_queue import list_message_rows
 from tests.support.staff import add_staff
@@ -57,8 +57,8 @@ def microsoft(monkeypatch):
 
 @pytest.fixture
 def installation(tmp_path, sqlite_database, microsoft):
-    stamp_head_revision(sqlite_database)
-    installation = small_app(tmp_path).extensions["rensho-installation"]
+    stamp_revision(sqlite_database)
+    installation = create_test_app(tmp_path).extensions["rensho-installation"]
     save(installation, microsoft.connected_settings())
     return installation
 

@@ -9,15 +9,11 @@ from portal.core.actor import system_actor
 from portal.notifications.delivery import deliver_due
 from portal.notifications.leases import has_due_message
 from portal.notifications.queue_status import get_queue_status
-from tests.identity.pages import small_app
-from tests.notifications.relay import Relay
-from tests.ops.backup.conftest import stamp_head_revision
+from tests.support.app import create_test_app
+from tests.support.databases import stamp_revision
+from tests.support.notifications.relay import Relay
 from tests.support.scenarios.office import create_office
-from tests.support.sending.fixtures import app, office
-from tests.support.sending.relay import relay
 from tests.support.sessions import client_for
-
-__all__ = ["app", "office", "relay"]
 
 pytestmark = pytest.mark.integration
 
@@ -34,8 +30,8 @@ def test_every_request_arrives_once_after_a_day_long_outage(tmp_path, sqlite_dat
     monkeypatch.setattr(
         "portal.notifications.delivery.SOFT_TIME_LIMIT", 0
     )  # The first batch must not be all.
-    stamp_head_revision(sqlite_database)
-    app = small_app(tmp_path / "data", mail=f"smtp://127.0.0.1:{relay.port}")
+    stamp_revision(sqlite_database)
+    app = create_test_app(tmp_path / "data", mail=f"smtp://127.0.0.1:{relay.port}")
     office = create_office()
     start = office.staff.at
     office.send("\n".join(f"Company {number}, Kim Lee, {email}" for number, email in enumerate(SIGNERS)))

@@ -15,7 +15,7 @@ from portal.notifications import mailer, outbox
 from portal.notifications.delivery import deliver_due
 from portal.notifications.mailer import PermanentMailError
 from portal.notifications.models import MESSAGE_TRANSITIONS, Message, MessageState
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 
 pytestmark = pytest.mark.both_databases
 

@@ -18,15 +18,11 @@ from portal.notifications.models import MessageState
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.links import open_link
 from portal.wiring.mail import is_email_relevant, reissue_email
-from tests.conftest import make_actor
-from tests.signoffs.conftest import make_scenario
-from tests.signoffs.requests.helpers import anonymous_actor, get_code, latest_token, manage, send_request
+from tests.support.actors import make_actor
 from tests.support.dismissal import dismiss_requests
-from tests.support.notifications.failed_emails import execute, fail, vote
+from tests.support.notifications.failed_emails import execute, fail
 from tests.support.scenarios.mail_queue import enqueue_mail, list_message_rows
-from tests.support.scenarios.voting_site import site
-
-__all__ = ["make_scenario", "site", "vote"]
+from tests.support.signoffs.requests import anonymous_actor, get_code, latest_token, manage, send_request
 
 POLICY = resend.ResendPolicy(is_email_relevant, reissue_email)
 

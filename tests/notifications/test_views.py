@@ -9,7 +9,8 @@ from portal.core.actor import system_actor
 from portal.notifications import outbox
 from portal.notifications.delivery import deliver_due
 from portal.notifications.views import linkify_text
-from tests.identity.pages import Browser, small_app
+from tests.support.app import create_test_app
+from tests.support.pages import Browser
 
 NOW = datetime.now(UTC)
 
@@ -44,7 +45,7 @@ def send(database):
 
 
 def test_inbox_page_shows_sanitized_sent_email(send, tmp_path):
-    app = small_app(tmp_path)
+    app = create_test_app(tmp_path)
     browser = Browser(app)
     browser.get("/inbox")
     send(app, name="<script>alert(1)</script>")
@@ -69,7 +70,7 @@ def test_inbox_page_shows_sanitized_sent_email(send, tmp_path):
 )
 @pytest.mark.asvs("13.4.5")
 def test_inbox_page_is_absent_outside_local_development(database, tmp_path, changes):
-    app = small_app(tmp_path, **changes)
+    app = create_test_app(tmp_path, **changes)
     client, base_url = app.test_client(), app.extensions["rensho-settings"].base_url
     assert client.get("/sign-in", base_url=base_url).status_code == 200
     for path in ("/inbox", "/inbox/" + "0" * 32):
@@ -92,7 +93,7 @@ def test_inbox_page_is_absent_outside_local_development(database, tmp_path, chan
     ],
 )
 def test_inbox_page_is_served_only_to_loopback_clients(database, tmp_path, caller, status):
-    client = small_app(tmp_path).test_client()
+    client = create_test_app(tmp_path).test_client()
     assert client.get("/inbox", environ_base={"REMOTE_ADDR": caller}).status_code == status
 
 

@@ -14,15 +14,11 @@ from portal.notifications import delivery, views
 from portal.notifications.failures import warning
 from portal.notifications.models import Message
 from portal.web.hooks import EXTENSION_KEY
-from tests.conftest import make_actor
-from tests.signoffs.conftest import make_scenario
-from tests.support.notifications.failed_emails import execute, fail, vote
+from tests.support.actors import make_actor
+from tests.support.notifications.failed_emails import execute, fail
 from tests.support.scenarios.mail_queue import Backend, use_backend
-from tests.support.scenarios.voting_site import site
 
 pytestmark = pytest.mark.variation
-
-__all__ = ["make_scenario", "site", "vote"]
 
 
 def read_staff_pages(site):

@@ -9,20 +9,11 @@ from portal.notifications import mailer, outbox
 from portal.notifications.delivery import deliver_due
 from portal.sending.review import check_review
 from portal.signoffs.rounds.terms import RoundTerms
-from tests.identity.pages import small_app
-from tests.support.sending.fixtures import office
 from tests.support.sending.mail_server import enter_server, run_worker
-from tests.support.sending.relay import relay
 from tests.support.servers import free_port
 
-__all__ = ["office", "relay"]
-
 BASE_URL = "https://letters.ha.example"
-
-
-@pytest.fixture
-def app(tmp_path, database):
-    return small_app(tmp_path / "data", base_url=BASE_URL, private_servers=True)
+pytestmark = pytest.mark.app(base_url=BASE_URL, private_servers=True)
 
 
 @pytest.mark.both_databases

@@ -13,7 +13,7 @@ from portal.notifications.leases import has_due_message
 from portal.notifications.mailer import TemporaryMailError
 from portal.notifications.models import MessageState
 from portal.notifications.smtp.transport import SmtpMailer
-from tests.support.scenarios.mail_queue import AT, Backend, enqueue_mail, list_message_rows, smtp, use_backend  # noqa: F401 - a fixture
+from tests.support.scenarios.mail_queue import AT, Backend, enqueue_mail, list_message_rows, use_backend
 
 pytestmark = pytest.mark.both_databases
 
@@ -60,7 +60,7 @@ def test_sent_time_comes_from_clock_rather_than_tick_start(database, inbox):
 
 
 @pytest.mark.parametrize(("reply", "stops"), [("450 try later", False), ("421 closing", True)])
-def test_smtp_421_reply_ends_delivery_tick_but_450_does_not(database, inbox, smtp, reply, stops):  # noqa: F811
+def test_smtp_421_reply_ends_delivery_tick_but_450_does_not(database, inbox, smtp, reply, stops):
     smtp.refuse = reply
     use_backend(SmtpMailer(smtp.url))
     enqueue_many(2)

@@ -18,8 +18,8 @@ from portal.members.seats.service import add_seat
 from portal.ops import alerts, jobs
 from portal.ops.monitoring import checks
 from portal.ops.system.records import Operation, save_record
-from tests.identity.pages import small_app
-from tests.ops.backup.conftest import stamp_head_revision
+from tests.support.app import create_test_app
+from tests.support.databases import stamp_revision
 from tests.support.queued_mail import list_mail
 from tests.support.sessions import client_for
 
@@ -32,16 +32,16 @@ def after(days):
 
 
 @pytest.fixture
-def app(tmp_path, sqlite_database):
-    stamp_head_revision(sqlite_database)
+def association_app(tmp_path, sqlite_database):
+    stamp_revision(sqlite_database)
     details = {"names": {"en": "Association"}, "address": {}, "contact": "office@fca.example"}
     db.run(set_association, after(-2), code="FCA", **details)
-    return small_app(tmp_path)
+    return create_test_app(tmp_path)
 
 
 @pytest.fixture
-def installation(app):
-    return app.extensions["rensho-installation"]
+def installation(association_app):
+    return association_app.extensions["rensho-installation"]
 
 
 def add_user(app, name, role=Role.administrator):
@@ -71,13 +71,15 @@ def report(installation, actor):
     return " ".join(str(alert.message) for alert in alerts.list_alerts(installation, actor))
 
 
-def test_failed_backup_is_emailed_once_per_outage_to_each_administrator(app, installation, tmp_path):
-    add_user(app, "aya")
-    add_user(app, "ken", Role.case_manager)
+def test_failed_backup_is_emailed_once_per_outage_to_each_administrator(
+    association_app, installation, tmp_path
+):
+    add_user(association_app, "aya")
+    add_user(association_app, "ken", Role.case_manager)
     (tmp_path / "file").touch()
     broken = with_settings(installation, backup_dir=tmp_path / "file" / "backups")
     run_worker(broken, after(0))
-    add_user(app, "mio")
+    add_user(association_app, "mio")
     run_worker(broken, after(1))
     assert sorted(to for to, _ in list_mail("alert")) == ["aya@fca.example", "mio@fca.example"]
     assert "Not a directory" in list_mail("alert")[0].context["message"]
@@ -124,16 +126,16 @@ def test_only_a_backup_that_could_replace_the_disk_silences_the_reminder(install
     assert not report(installation, after(7))
 
 
-def test_standing_reminder_does_not_suppress_the_email_of_a_failure(app, installation, tmp_path):
-    add_user(app, "aya")
+def test_standing_reminder_does_not_suppress_the_email_of_a_failure(association_app, installation, tmp_path):
+    add_user(association_app, "aya")
     run_worker(installation, after(7))
     (tmp_path / "file").touch()
     run_worker(with_settings(installation, backup_dir=tmp_path / "file" / "backups"), after(8))
     assert [mail.context["path"] for mail in list_mail("alert")] == ["/settings/backup", "/settings/status"]
 
 
-def test_backup_missed_while_the_portal_was_stopped_is_not_emailed(app, installation, tmp_path):
-    add_user(app, "aya")
+def test_backup_missed_while_the_portal_was_stopped_is_not_emailed(association_app, installation, tmp_path):
+    add_user(association_app, "aya")
     installation = with_settings(installation, backup_dir=tmp_path / "backups")
     run_worker(installation, after(0))
     assert not alerts.are_alerts_due(installation, after(3))
@@ -141,13 +143,15 @@ def test_backup_missed_while_the_portal_was_stopped_is_not_emailed(app, installa
 
 
 @pytest.mark.variation
-def test_manual_backup_on_the_data_disk_neither_silences_nor_raises_the_reminder(app, installation, tmp_path):
+def test_manual_backup_on_the_data_disk_neither_silences_nor_raises_the_reminder(
+    association_app, installation, tmp_path
+):
     (tmp_path / "passphrase").write_text("three words and some more")
     command = ["portal", "backup", f"{tmp_path}/a.rensho", f"--keys={tmp_path}/passphrase"]
-    app.test_cli_runner().invoke(args=command)
+    association_app.test_cli_runner().invoke(args=command)
     assert UNSAVED in report(installation, after(7))
     db.run(save_record, after(0), Operation.manual_backup, DOWNLOAD)
-    assert app.test_cli_runner().invoke(args=command).exit_code == 0
+    assert association_app.test_cli_runner().invoke(args=command).exit_code == 0
     assert not report(installation, after(7))
 
 
@@ -178,8 +182,8 @@ def test_download_ends_the_warning_about_backups_on_the_data_disk(installation, 
 
 
 @pytest.mark.variation
-def test_low_disk_space_is_emailed_and_shown_on_system_status(app, installation, monkeypatch):
-    client = add_user(app, "aya")
+def test_low_disk_space_is_emailed_and_shown_on_system_status(association_app, installation, monkeypatch):
+    client = add_user(association_app, "aya")
     usage = SimpleNamespace(total=10**9, free=4 * 10**8)
     monkeypatch.setattr("shutil.disk_usage", lambda _path: usage)
     assert not report(installation, after(0))
@@ -190,17 +194,17 @@ def test_low_disk_space_is_emailed_and_shown_on_system_status(app, installation,
 
 
 @pytest.mark.variation
-def test_notice_needs_no_worker_and_is_shown_only_to_administrators(app):
+def test_notice_needs_no_worker_and_is_shown_only_to_administrators(association_app):
     add_letter()
-    assert UNSAVED in add_user(app, "aya").get("/").text
-    assert UNSAVED not in add_user(app, "ken", Role.case_manager).get("/").text
+    assert UNSAVED in add_user(association_app, "aya").get("/").text
+    assert UNSAVED not in add_user(association_app, "ken", Role.case_manager).get("/").text
 
 
 @pytest.mark.variation
-def test_backup_page_explains_nightly_backups_on_the_data_disk(app, installation, tmp_path):
-    client = add_user(app, "aya")
+def test_backup_page_explains_nightly_backups_on_the_data_disk(association_app, installation, tmp_path):
+    client = add_user(association_app, "aya")
     assert "consistent copy" not in client.get("/settings/backup").text
-    installation = app.extensions["rensho-installation"] = with_settings(
+    installation = association_app.extensions["rensho-installation"] = with_settings(
         installation, backup_dir=tmp_path / "backups"
     )
     run_worker(installation, after(0))
@@ -208,16 +212,16 @@ def test_backup_page_explains_nightly_backups_on_the_data_disk(app, installation
 
 
 @pytest.mark.variation
-def test_email_links_to_the_page(app, tmp_path):
-    add_user(app, "aya")
+def test_email_links_to_the_page(association_app, tmp_path):
+    add_user(association_app, "aya")
     add_letter()
-    app.extensions["rensho-worker"]().drain()
+    association_app.extensions["rensho-worker"]().drain()
     (text,) = [text for path in tmp_path.rglob("*.eml") if "Subject: Backups" in (text := path.read_text())]
     assert "/settings/backup" in text
 
 
-def test_seal_is_reported_once_before_and_once_after_it_expires(app, installation):
-    add_user(app, "aya")
+def test_seal_is_reported_once_before_and_once_after_it_expires(association_app, installation):
+    add_user(association_app, "aya")
     db.run(save_record, after(0), Operation.manual_backup, DOWNLOAD)
     for days, count in ((-31, 0), (-29, 1), (-1, 1), (1, 2), (2, 2)):
         alerts.send_alerts(installation, system_actor(installation.sealer.not_after + timedelta(days=days)))

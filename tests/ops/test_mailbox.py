@@ -16,17 +16,13 @@ from portal.notifications.smtp.oauth import OAuthClient
 from portal.ops import alerts, mailbox
 from portal.ops.system.records import get_records
 from portal.worker import make_worker
-from tests.notifications.conftest import relay
 from tests.support.dovecot import PASSWORD, Dovecot
-from tests.support.ops.settings_pages import ACCOUNT, browser, get_current, open_portal
+from tests.support.ops.settings_pages import ACCOUNT, get_current
 from tests.support.scenarios.bounce_reports import make_report, with_date
 from tests.support.scenarios.status_page import ACME, AOZORA, Status
-from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_visitor import JANE, YAMADA
 from tests.support.sending.mail_server import enter_server, run_worker
 from tests.support.servers import free_port
-
-__all__ = ["app", "browser", "office", "open_portal", "relay"]
 
 UNCHECKED = "Bounces are not being checked"
 
@@ -154,19 +150,19 @@ def test_rejected_search_is_not_blamed_on_the_password(office, dovecot, installa
 
 @pytest.mark.integration
 def test_connection_test_signs_in_to_the_mailbox_and_suggests_the_next_step(
-    browser, dovecot, relay, monkeypatch
+    administrator, dovecot, relay, monkeypatch
 ):
     fields = {**ACCOUNT, "host": "localhost", "port": relay.port, "imap": f"localhost:{dovecot.port}"}
-    browser.post("/settings/email", **fields)
-    assert "IMAP is turned on" in browser.post("/settings/email/test", 422, page="/settings/email")
+    administrator.post("/settings/email", **fields)
+    assert "IMAP is turned on" in administrator.post("/settings/email/test", 422, page="/settings/email")
     monkeypatch.setattr(OAuthClient, "get_token", lambda _self: PASSWORD)
-    browser.post(
+    administrator.post(
         "/settings/email", **fields, method="microsoft", tenant="t", client_id="c", client_secret="s"
     )
-    browser.post("/settings/email/test", page="/settings/email")
-    installation = get_current(browser)
+    administrator.post("/settings/email/test", page="/settings/email")
+    installation = get_current(administrator)
     mailbox.check_mailbox(installation, system_actor(datetime.now(UTC)))
-    assert "Last checked for bounces" in browser.get("/settings/email")
+    assert "Last checked for bounces" in administrator.get("/settings/email")
     for change, advice in (
         ({"mail_imap": f"127.0.0.1:{dovecot.port}"}, "name on its certificate"),
         ({"mail_imap": f"localhost:{free_port()}"}, "hosting provider"),
@@ -175,12 +171,14 @@ def test_connection_test_signs_in_to_the_mailbox_and_suggests_the_next_step(
         assert advice in str(imap.check_access(replace(installation.settings, **change)))
 
 
-def test_stored_password_is_not_sent_to_a_new_imap_server(browser):
+def test_stored_password_is_not_sent_to_a_new_imap_server(administrator):
     blank = {**ACCOUNT, "smtp_password": ""}
-    assert "Enter a host name" in browser.post("/settings/email", 422, **ACCOUNT, imap="imaps://localhost")
-    browser.post("/settings/email", **ACCOUNT)
-    assert "Enter this again" in browser.post("/settings/email", 422, **blank, imap="localhost")
-    browser.post("/settings/email", **ACCOUNT, imap="localhost")
-    assert "Enter this again" in browser.post("/settings/email", 422, **blank, imap="localhost:1993")
-    browser.post("/settings/email", **blank, imap="")
-    assert not get_current(browser).settings.mail_imap
+    assert "Enter a host name" in administrator.post(
+        "/settings/email", 422, **ACCOUNT, imap="imaps://localhost"
+    )
+    administrator.post("/settings/email", **ACCOUNT)
+    assert "Enter this again" in administrator.post("/settings/email", 422, **blank, imap="localhost")
+    administrator.post("/settings/email", **ACCOUNT, imap="localhost")
+    assert "Enter this again" in administrator.post("/settings/email", 422, **blank, imap="localhost:1993")
+    administrator.post("/settings/email", **blank, imap="")
+    assert not get_current(administrator).settings.mail_imap

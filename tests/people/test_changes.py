@@ -24,14 +24,11 @@ from portal.people.listing import list_people
 from portal.privacy.erasure import preview_erasure
 from portal.signoffs.requests import service as requests
 from portal.signoffs.voiding.service import review_approvals
-from tests.signoffs.requests.conftest import draft, vote
-from tests.signoffs.requests.helpers import EMAIL, client_with, latest_token, send_request, start_code_session
 from tests.support.people.changes import KANA, RIN, change, edit, entries, make_kana_contact, post_form
 from tests.support.scenarios.renames import run_jobs
 from tests.support.sessions import client_for
 from tests.support.signoffs.mailbox import update
-
-__all__ = ["draft", "vote"]
+from tests.support.signoffs.requests import EMAIL, client_with, latest_token, send_request, start_code_session
 
 
 def colleagues(scenario):

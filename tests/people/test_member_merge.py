@@ -48,17 +48,10 @@ from portal.works.lists.service import get_works_list, replace_rows, save_row
 from portal.works.models import DraftWork, InvalidRow, Submission, UndoRecord, WorksList
 from portal.works.submissions.latest import get_latest_submissions
 from portal.works.submissions.service import submit_list
-from tests.conftest import make_actor
-from tests.members.conftest import inbox  # noqa: F401 - writes email to a folder
-from tests.signoffs.scenario import AT, DEADLINE, build_scenario
+from tests.support.actors import make_actor
+from tests.support.scenario import AT, DEADLINE
 
-pytestmark = pytest.mark.usefixtures("inbox")
-
-
-@pytest.fixture
-def scenario(database):
-    """Three participants with one signatory each. The third is a duplicate of the second."""
-    return build_scenario(3)
+pytestmark = [pytest.mark.usefixtures("inbox"), pytest.mark.scenario(stub_lists=False)]
 
 
 def merge_ids(scenario):

@@ -11,17 +11,18 @@ from portal.core.permissions import Role
 from portal.identity.people.service import create_person
 from portal.members.registry.service import set_association
 from portal.members.seats.service import add_seat
-from tests.identity.pages import Browser, small_app
-from tests.members.conftest import ASSOCIATION, PASSWORD, inbox, make_member  # noqa: F401
+from tests.support.app import create_test_app
+from tests.support.members.factories import ASSOCIATION, PASSWORD, make_member
+from tests.support.pages import Browser
 from tests.support.sessions import restore_step_up
 
 pytestmark = pytest.mark.usefixtures("inbox")
 
 
 @pytest.fixture
-def app(database, tmp_path):
+def staffed_app(database, tmp_path):
     actor = system_actor(datetime.now(UTC))
-    app = small_app(tmp_path)
+    app = create_test_app(tmp_path)
     db.run(set_association, actor, **ASSOCIATION)
     person = db.run(
         create_person,
@@ -36,14 +37,14 @@ def app(database, tmp_path):
 
 
 @pytest.fixture
-def staff(app):
-    browser = Browser(app)
+def staff(staffed_app):
+    browser = Browser(staffed_app)
     browser.sign_in("sakura@alliance.example", PASSWORD)
     return browser
 
 
 @pytest.fixture
-def pair(app):
+def pair(staffed_app):
     """Return two members with the same Japanese name."""
     return make_member(), make_member(slug="mizuki-2", en="Mizuki Music Inc.")
 
@@ -62,8 +63,8 @@ def digest_in_form(page):
 
 
 @pytest.mark.variation
-def test_staff_can_merge_members_in_browser_after_confirming_password(app, staff, pair):
-    restore_step_up(app)
+def test_staff_can_merge_members_in_browser_after_confirming_password(staffed_app, staff, pair):
+    restore_step_up(staffed_app)
     target, duplicate = pair
     path = f"/members/{target.id}/merge"
     assert path in staff.get(f"/members/{target.id}")
@@ -142,7 +143,7 @@ def test_merge_page_for_unknown_member_returns_404(staff, pair):
     assert "This page does not exist" in staff.get(f"/members/{'0' * 32}/merge", 404)
 
 
-def test_only_staff_can_add_and_remove_affiliates(app, staff, pair):
+def test_only_staff_can_add_and_remove_affiliates(staffed_app, staff, pair):
     member, affiliate = pair
     path = f"/members/{member.id}/sisters"
     assert "No affiliates" in staff.get(path)
@@ -152,7 +153,7 @@ def test_only_staff_can_add_and_remove_affiliates(app, staff, pair):
     assert "Mizuki Music Inc." in staff.get(path)
     assert f"/members/{affiliate.id}" in staff.get(f"/members/{member.id}")
     assert "already affiliates" in staff.post(path, 422, do="add", sister=affiliate.id)
-    manager = sign_in_manager(app, member)
+    manager = sign_in_manager(staffed_app, member)
     page = manager.get(f"/members/{member.id}")
     assert "Affiliates" in page
     assert f"/members/{affiliate.id}" not in page, "another company's page is not linked"
@@ -208,8 +209,8 @@ def test_duplicate_corporate_number_error_links_to_existing_member(staff):
 
 @pytest.mark.variation
 @pytest.mark.parametrize("path", ["merge", "sisters"])
-def test_member_users_cannot_open_merge_or_affiliate_pages(app, pair, path):
-    manager = sign_in_manager(app, pair[0])
+def test_member_users_cannot_open_merge_or_affiliate_pages(staffed_app, pair, path):
+    manager = sign_in_manager(staffed_app, pair[0])
     manager.get(f"/members/{pair[0].id}/{path}", 403)
     manager.get(f"/members/{pair[1].id}/{path}", 404)
 
@@ -230,10 +231,10 @@ def test_member_import_preview_flags_duplicate_names(staff, pair):
     assert response.text.count("This member already appears on line 2.") == 1
 
 
-def test_invite_page_suggests_affiliate_users_to_staff_only(app, staff, pair):
+def test_invite_page_suggests_affiliate_users_to_staff_only(staffed_app, staff, pair):
     member, affiliate = pair
-    manager = sign_in_manager(app, affiliate)
-    sign_in_manager(app, member, "kaori@mizuki.example")
+    manager = sign_in_manager(staffed_app, affiliate)
+    sign_in_manager(staffed_app, member, "kaori@mizuki.example")
     path = f"/members/{member.id}/invite"
     assert "Users at affiliates" not in staff.get(path)
     staff.post(f"/members/{member.id}/sisters", do="add", sister=affiliate.id)

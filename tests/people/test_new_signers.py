@@ -27,16 +27,14 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.link_holders import find_link_holders
 from portal.signoffs.requests.outdated_signers import settle_outdated_signers
 from portal.signoffs.rounds.closing import cancel_round
-from tests.application.small_app import small_app
-from tests.correspondence.issued_letter import issue_or_restore
-from tests.letters.world import copy_app_keys
-from tests.signoffs.requests.helpers import configure, latest_token, send_request
+from tests.support.correspondence.issued_letter import issue_or_restore
 from tests.support.people.changes import KANA, RIN, change, edit, make_kana_contact, post_form
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.office import LETTER, Office
 from tests.support.scenarios.renames import run_jobs
 from tests.support.scenarios.replacement import Replacement
 from tests.support.sessions import client_for
+from tests.support.signoffs.requests import configure, latest_token, send_request
 
 SAM = CompanyPerson("sam@company.example", "Sam Ito")
 ANY_VERSION = SimpleNamespace(require=lambda _old: None)
@@ -152,12 +150,10 @@ class Company:
 
 
 @pytest.fixture
-def company(tmp_path, sqlite_database, make_scenario):
-    copy_app_keys(tmp_path)
-    with small_app(tmp_path, sqlite_database) as app:
-        issued = issue_or_restore(make_scenario, app.extensions["rensho-installation"])
-        configure(assurance="standard")
-        yield Company(app, issued)
+def company(app, sqlite_database, make_scenario):
+    issued = issue_or_restore(make_scenario, app.extensions["rensho-installation"])
+    configure(assurance="standard")
+    return Company(app, issued)
 
 
 def count_links(person):

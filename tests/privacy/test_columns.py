@@ -10,7 +10,7 @@ from portal import db
 from portal.models import load_models
 from portal.privacy import erasure, inventory
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS
-from tests.application.rows import insert
+from tests.support.rows import insert
 
 CLASSES = {
     kind: {(table, column) for table, columns in tables.items() for column in columns.split()}

@@ -13,11 +13,8 @@ from portal.identity.people.service import create_person
 from portal.members.models import Seat
 from portal.privacy.data_export import export_for_person
 from portal.signoffs.emails import notify_staff
-from tests.application.small_app import client_of, submit
+from tests.support.app import client_of, submit
 from tests.support.scenarios.sign_on_desk import Desk
-from tests.support.sending.fixtures import app, office
-
-__all__ = ["app", "office"]
 
 
 def find_link(client, text):

@@ -25,18 +25,12 @@ from portal.notifications import outbox
 from portal.privacy import data_export, erasure, inventory, purge, retention
 from portal.tasks.runner import TASK_RETENTION
 from portal.tasks.service import enqueue_task
-from tests.application.rows import insert
-from tests.conftest import make_actor
-from tests.members.conftest import inbox  # noqa: F401 - writes email to a folder
-from tests.signoffs.scenario import AT
+from tests.support.actors import make_actor
+from tests.support.rows import insert
+from tests.support.scenario import AT
 
-pytestmark = [pytest.mark.usefixtures("inbox"), pytest.mark.both_databases]
+pytestmark = [pytest.mark.usefixtures("inbox"), pytest.mark.both_databases, pytest.mark.scenario(count=2)]
 DAY = timedelta(days=1)
-
-
-@pytest.fixture
-def scenario(database, make_scenario):
-    return make_scenario(2)
 
 
 # --- the tables -----------------------------------------------------------------------------------

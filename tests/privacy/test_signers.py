@@ -20,9 +20,10 @@ from portal.sending.drafts import save_signers
 from portal.sending.signers import Signer
 from portal.signoffs.requests import links
 from portal.signoffs.requests import service as requests
-from tests.application.small_app import client_of, submit
-from tests.conftest import make_actor
-from tests.signoffs.requests.helpers import (
+from tests.support.actors import make_actor
+from tests.support.app import client_of, submit
+from tests.support.arguments import circulation_arguments
+from tests.support.signoffs.requests import (
     EMAIL,
     anonymous_actor,
     latest_token,
@@ -30,7 +31,6 @@ from tests.signoffs.requests.helpers import (
     send_request,
     start_code_session,
 )
-from tests.support.arguments import circulation_arguments
 
 
 @pytest.fixture

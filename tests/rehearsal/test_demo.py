@@ -33,7 +33,7 @@ from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.tally import get_tally, get_verdict
 from portal.tasks.service import list_unseen_tasks
 from portal.works.submissions.latest import get_latest_submission
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 from tests.support.rehearsal.accounts import NON_DEMO_PASSWORD, create_account, now
 
 EXAMPLE_MEMBERS = tomllib.loads((EXAMPLE / "association.toml").read_text(encoding="utf-8"))["member"]

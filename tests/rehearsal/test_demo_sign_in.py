@@ -1,10 +1,8 @@
 """Test the demo's sign-in buttons, the prefilled identity check and the guard on local-only pages."""
 
 import re
-from collections.abc import Iterator
 from dataclasses import replace
 from datetime import UTC, datetime
-from pathlib import Path
 from typing import Any
 
 import html5lib
@@ -29,14 +27,16 @@ from portal.members.seats.service import list_person_seats
 from portal.rehearsal import demo, demo_letter, scenario
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.closing import close_round
-from tests.application import html_checks
-from tests.application.rows import insert
-from tests.application.small_app import small_app, submit
-from tests.conftest import make_actor
+from tests.support import html_checks
+from tests.support.actors import make_actor
+from tests.support.app import submit
+from tests.support.client import Browser
 from tests.support.rehearsal.accounts import NON_DEMO_PASSWORD, create_account, now
-from tests.support.sessions import client_for, restore_step_up
+from tests.support.rows import insert
+from tests.support.sessions import client_for
 from tests.support.stubs import replace_function
-from tests.upgrade.client import Browser
+
+pytestmark = pytest.mark.app(step_up=True, demo=True)
 
 USERS = [demo.STAFF_EMAIL, demo.OFFICER_EMAIL, *demo.FEATURED_EMAILS]
 FORWARDING_HEADERS = [
@@ -47,14 +47,6 @@ INBOX = {"inbox", "inbox link"}
 EVERYTHING = INBOX | {
     "buttons", "button route", "codes", "codes link on inbox", "codes link on second step", "ways in", "email",
 }  # fmt: skip
-
-
-@pytest.fixture
-def app(tmp_path: Path, sqlite_database: db.Database) -> Iterator[Flask]:
-    """Return an empty installation in demo mode, with real identity checks."""
-    with small_app(tmp_path, sqlite_database, demo=True) as application:
-        restore_step_up(application)
-        yield application
 
 
 def change_settings(app: Flask, **changes: Any) -> None:

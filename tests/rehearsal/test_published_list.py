@@ -4,7 +4,7 @@ import pytest
 from click.testing import CliRunner
 
 from portal.cli.rehearsal import rehearse
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 
 pytestmark = pytest.mark.variation
 

@@ -19,8 +19,6 @@ from portal.core.errors import Conflict, ValidationError
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.notifications import mailer
 from portal.rehearsal.inputs import EXAMPLE
-from tests.cli.runner import run_command
-from tests.lib.pdf.poppler import require_program
 from tests.rehearsal.files import (
     ALL_FILES,
     EDITIONS,
@@ -31,6 +29,8 @@ from tests.rehearsal.files import (
     verify_offline,
     write_inputs,
 )
+from tests.support.cli.runner import run_command
+from tests.support.pdf.poppler import require_program
 from tests.support.verification import verify_bytes
 
 pytestmark = [pytest.mark.usefixtures("verify_in_process"), pytest.mark.integration]

@@ -15,8 +15,15 @@ from portal.members import names
 from portal.members.registry.spreadsheet import read_members_csv
 from portal.members.registry.validation import MemberRow
 from portal.rehearsal.inputs import build_addressee, read_rehearsal_input
-from tests.drafting.letters import ENGLISH, FINISHED, GERMAN, JAPANESE, export_to_word, import_document
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.drafting.letters import (
+    ENGLISH,
+    FINISHED,
+    GERMAN,
+    JAPANESE,
+    export_to_word,
+    import_document,
+)
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 
 TABLE = "Company,Contact,Email\nHarbour Press,Aiko Mori,aiko@harbour.example\nNorthgate Ltd,,\n"
 

@@ -17,13 +17,14 @@ from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.tally import get_verdict
 from portal.status.progress import get_campaign_status
 from portal.works.fields.work import WorkKind, WorkRow
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_with_new_seat, small_app
-from tests.conftest import make_actor
-from tests.signoffs.scenario import AT, EXAMPLE, build_scenario
+from tests.support.actors import make_actor
+from tests.support.app import client_with_new_seat, create_test_app
+from tests.support.databases import use_sqlite_copy
+from tests.support.html_checks import page, text_of
+from tests.support.scenario import AT, EXAMPLE, build_scenario
 from tests.support.sessions import client_for
 from tests.support.statements import record_statements
-from tests.works.sample_lists import make_works_scenario
+from tests.support.works.sample_lists import make_works_scenario
 
 pytestmark = pytest.mark.both_databases
 
@@ -124,7 +125,8 @@ def test_stats_query_count_is_independent_of_member_count(tmp_path, sqlite_templ
     counts = []
     for count in (3, 24):
         (tmp_path / str(count)).mkdir()
-        with small_app(tmp_path / str(count), sqlite_template):
+        with use_sqlite_copy(sqlite_template, tmp_path / str(count)):
+            create_test_app(tmp_path / str(count))
             scenario = open_vote(count)
             for member in range(0, count, 2):
                 scenario.sign(member)

@@ -16,7 +16,7 @@ from portal.members.registry.validation import MemberRow
 from portal.notifications.models import Message
 from portal.sending.drafts import save_signers
 from portal.sending.signers import read_signer_table
-from tests.application.small_app import client_of
+from tests.support.app import client_of
 from tests.support.scenarios.mail_queue import enqueue_mail
 from tests.support.scenarios.office import LINES
 from tests.support.scenarios.shared_draft import read_form

@@ -7,10 +7,8 @@ import pytest
 
 from portal import db
 from portal.signoffs.rounds.closing import cancel_round
-from tests.support.sending.link_visitor import JANE, Visitor, find_last, letter
-from tests.support.sending.review_page import open_review, press, site
-
-__all__ = ["letter", "site"]  # fixtures
+from tests.support.sending.link_visitor import JANE, Visitor, find_last
+from tests.support.sending.review_page import open_review, press
 
 
 def test_upload_that_was_confirmed_in_another_tab_leads_to_the_list(app, letter):
@@ -38,9 +36,9 @@ def test_former_signer_is_told_that_someone_else_signs(app, letter):
     assert "Its signer is Omar Diaz" in old_tab.follow("Back to letter").text
 
 
-def test_refused_form_shows_the_text_of_a_field_that_it_no_longer_has(site):
+def test_refused_form_shows_the_text_of_a_field_that_it_no_longer_has(office_site):
     typed = {"note": "Cut <b>", "message": "Please sign", "code": "135790"}
-    page = press(site, open_review(site), 409, send="1", seen="sha256:older", **typed)
+    page = press(office_site, open_review(office_site), 409, send="1", seen="sha256:older", **typed)
     shown = page.partition("Your input")[2]
     assert 'name="note"' not in page
     assert "Cut &lt;b&gt;" in shown

@@ -11,11 +11,11 @@ from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.discussion import comments
 from portal.drafting.visibility import Audience
-from tests.application.small_app import client_of, submit
-from tests.drafting.docx.word_editor import WordSimulator
-from tests.signoffs.requests.helpers import configure
+from tests.support.app import client_of, submit
+from tests.support.drafting.word_editor import WordSimulator
 from tests.support.scenarios.shared_draft import read_form
 from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, circulate, execute, read_mail
+from tests.support.signoffs.requests import configure
 
 ONLY_ACME = f"ACME, Jane Smith, {JANE}"
 

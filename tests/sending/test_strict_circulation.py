@@ -9,10 +9,7 @@ from portal.sending.service import circulate_letter
 from portal.sending.signers import read_signer_table
 from tests.support.arguments import circulation_arguments
 from tests.support.scenarios.office import LINES
-from tests.support.scenarios.ways_in import acme
-from tests.support.sending.link_visitor import JANE, letter, read_mail
-
-__all__ = ["acme", "letter"]  # fixtures
+from tests.support.sending.link_visitor import JANE, read_mail
 
 MESSAGE = "Please look at the fees."
 

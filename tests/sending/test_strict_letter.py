@@ -27,12 +27,12 @@ from portal.signoffs.requests.links import open_link
 from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.requests.service import request_signature
 from portal.signoffs.rounds.extension import extend_round
-from tests.signoffs.requests.helpers import PASSWORD, anonymous_actor, configure, proven_invitee
 from tests.support.scenarios.office import LETTER
 from tests.support.scenarios.status_page import Status
 from tests.support.sending.link_visitor import JANE, Visitor, find_last, read_mail
-from tests.support.sending.review_page import click, open_review, site  # noqa: F401 - a fixture
+from tests.support.sending.review_page import click, open_review
 from tests.support.sending.staff_colleague import ACME, add_colleague
+from tests.support.signoffs.requests import PASSWORD, anonymous_actor, configure, proven_invitee
 
 KAI = "kai@acme.example"
 
@@ -64,13 +64,13 @@ def start_next_letter(office):
     ("level", "has_colleague", "warns"),
     [("strict", False, True), ("strict", True, False), ("standard", False, False)],
 )
-def test_forms_warn_only_if_nobody_can_confirm(site, office, level, has_colleague, warns):  # noqa: F811
+def test_forms_warn_only_if_nobody_can_confirm(office_site, office, level, has_colleague, warns):
     configure(assurance=level)
     vote = office.send()
     if has_colleague:
         add_colleague(office)
     office.edit("fees as", "fees, as")
-    client = site.client(office.staff)
+    client = office_site.client(office.staff)
     urls = client.application.url_map.bind("")
     for path in (
         urls.build("signoffs.record", {"round_id": vote.id, "member_id": office.members[ACME]}),
@@ -143,9 +143,9 @@ def test_declined_invitation_needs_no_attention_after_a_new_one(office, vote):
 
 
 @pytest.mark.parametrize("level", ["standard", "strict"])
-def test_review_says_that_staff_declare_authority_only_at_strict(site, level):  # noqa: F811
+def test_review_says_that_staff_declare_authority_only_at_strict(office_site, level):
     configure(assurance=level)
-    page = open_review(site)
+    page = open_review(office_site)
     assert ("you declare that each signer you invite" in page) == (level == "strict")
     assert "staff declare or verify their signing authority" in page
     assert "Signers need accounts, because" not in page

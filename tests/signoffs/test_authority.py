@@ -22,10 +22,10 @@ from portal.members.seats.service import end_seat, list_active_seats
 from portal.signoffs import service as signoffs
 from portal.signoffs.dto import ReceiptView
 from portal.signoffs.tally import current_signoffs, get_tally
-from tests.conftest import make_actor
-from tests.members.conftest import PDF as DOCUMENT
-from tests.members.conftest import STORE, make_basis
-from tests.signoffs.scenario import AT, BOTH_LEVELS, STRICT
+from tests.support.actors import make_actor
+from tests.support.members.factories import PDF as DOCUMENT
+from tests.support.members.factories import STORE, make_basis
+from tests.support.scenario import AT, BOTH_LEVELS, STRICT
 from tests.support.scenarios.races import run_concurrently
 
 

@@ -15,7 +15,7 @@ from portal.notifications.models import Message
 from portal.signoffs.answers.reservations import answer_reservation
 from portal.signoffs.countersigning.service import return_letter_to_drafting
 from portal.signoffs.rounds.closing import cancel_round, close_due_rounds
-from tests.signoffs.scenario import DEADLINE
+from tests.support.scenario import DEADLINE
 from tests.support.scenarios.corrections import amend, submit_objection
 from tests.support.signoffs.email_samples import MAIL
 

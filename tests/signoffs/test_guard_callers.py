@@ -57,23 +57,22 @@ from portal.signoffs.voiding import service as voiding
 from portal.works.fields.work import WorkRow
 from portal.works.submissions.review import return_submission
 from portal.works.submissions.service import get_submission_scope
-from tests.application.small_app import client_of
-from tests.signoffs.scenario import (
+from tests.support.app import client_of
+from tests.support.arguments import circulation_arguments, make_offline_entry, make_submitted
+from tests.support.refusals import find_unrefused
+from tests.support.scenario import (
     AT,
     CONSENTS,
     DEADLINE,
     STRICT,
     make_answer,
     make_submission,
-    start_of_minute,
 )
-from tests.support.arguments import circulation_arguments, make_offline_entry, make_submitted
-from tests.support.refusals import find_unrefused
 from tests.support.scenarios import corrections, offline_answers
 from tests.support.scenarios.comments import get_passage, post_comment, set_sharing
 from tests.support.scenarios.offline_answers import MemoryFileStore, add_user, record_answer
 from tests.support.scenarios.renames import rename_company
-from tests.works.sample_lists import WorksScenario
+from tests.support.works.sample_lists import WorksScenario
 
 OTHER_DIGEST = "sha256:" + "0" * 64
 RESERVATION = {"section_id": "law", "text": "We doubt this."}
@@ -480,7 +479,7 @@ def test_company_cannot_look_up_anothers_works_list_or_import_edits_in_its_name(
 
 
 def test_company_cannot_see_another_companys_logo(app, make_scenario):
-    scenario = make_scenario(at=start_of_minute())
+    scenario = make_scenario(now=True)
     digest = app.extensions["rensho-installation"].files.put(b"A logo.")
     set_logos = sa.update(Member).values(logo={"file": digest, "drawn": digest})
     db.run(lambda session, _actor: session.execute(set_logos).close(), scenario.staff)

@@ -15,11 +15,11 @@ from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.rounds import closing, reminders
 from portal.signoffs.rounds.extension import restrict_visibility
 from portal.signoffs.sign_on import supporters
-from tests.signoffs.requests.helpers import configure
-from tests.signoffs.scenario import STRICT, make_answer
+from tests.support.scenario import STRICT, make_answer
 from tests.support.scenarios import offline_answers
 from tests.support.scenarios.corrections import add_comma, amend, submit_objection
 from tests.support.scenarios.renames import rename_signer
+from tests.support.signoffs.requests import configure
 
 OUTDATED = "0" * 64
 

@@ -22,33 +22,18 @@ from portal.signoffs.requests.service import request_signature
 from portal.signoffs.rounds.freezing import preview_issuance
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.roll import digest_roll
-from tests.faults.clients import hidden_fields
-from tests.signoffs.requests.helpers import configure
-from tests.signoffs.scenario import CONSENTS, STRICT
+from tests.support.html_checks import hidden_fields
 from tests.support.queued_mail import list_mail
-from tests.support.scenarios.link_signer import (
-    EMAIL,
-    Signer,
-    get_answer,
-    read_secrets,
-    request_signer,
-    round_id,
-)
-from tests.support.scenarios.offline_answers import MemoryFileStore, add_user, confirm, record_answer, voting
+from tests.support.scenario import CONSENTS, STRICT
+from tests.support.scenarios.link_signer import EMAIL, Signer, get_answer, read_secrets, request_signer
+from tests.support.scenarios.offline_answers import MemoryFileStore, add_user, confirm, record_answer
 from tests.support.scenarios.renames import rename_company, rename_signer, run_jobs
-from tests.support.scenarios.voting_site import site
 from tests.support.sending.review_page import click
 from tests.support.signoffs.preparation import add_colleague, set_two_person_rule
-
-__all__ = ["round_id", "site", "voting"]  # fixtures
+from tests.support.signoffs.requests import configure
 
 OLD, NEW = "Company 0, Inc.", "Zephyr Games"
 REQUEST = "signoffs/name_corrected"
-
-
-@pytest.fixture
-def scenario(database, make_scenario):
-    return make_scenario(3)
 
 
 def preview(scenario):

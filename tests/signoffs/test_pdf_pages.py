@@ -7,13 +7,12 @@ import pytest
 from portal import db
 from portal.drafting.discussion import comments
 from portal.drafting.visibility import Audience
-from tests.application.html_checks import page
+from tests.support.html_checks import page
 from tests.support.pdf_files import make_pdf
-from tests.support.scenarios import link_signer, voting_site
+from tests.support.scenarios import link_signer
 from tests.support.scenarios.finished_pdf import publish_pdf, upload_pdf
 
 pytestmark = pytest.mark.integration
-site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 
 
 @pytest.fixture

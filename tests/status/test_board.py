@@ -21,12 +21,13 @@ from portal.status import filters
 from portal.status.company_table import load_all_companies
 from portal.status.last_contact import get_last_contacts
 from portal.status.progress import get_campaign_status
-from tests.application.small_app import small_app, submit
-from tests.signoffs.requests.helpers import configure
-from tests.signoffs.scenario import build_scenario
+from tests.support.app import create_test_app, submit
+from tests.support.databases import use_sqlite_copy
 from tests.support.read_confirmations import store_read_confirmation
+from tests.support.scenario import build_scenario
 from tests.support.sending.link_visitor import execute
 from tests.support.sessions import client_for
+from tests.support.signoffs.requests import configure
 
 NOW = datetime.now(UTC)
 DAY = timedelta(days=1)
@@ -173,7 +174,8 @@ def test_board_query_count_is_independent_of_member_count(tmp_path, sqlite_templ
     for members in (2, 9):
         folder = tmp_path / str(members)
         folder.mkdir()
-        with small_app(folder, sqlite_template) as app:
+        with use_sqlite_copy(sqlite_template, folder):
+            app = create_test_app(folder)
             voting = Voting(app, members)
             voting.scenario.sign(0)
             db.run(

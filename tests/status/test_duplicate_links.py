@@ -6,16 +6,10 @@ import pytest
 from portal import db
 from portal.drafting.composition.brief import brief_from_toml
 from portal.drafting.service import create_letter
-from tests.application.small_app import client_of, client_with_new_seat
-from tests.correspondence.conftest import app_and_letter
-from tests.signoffs.scenario import EXAMPLE
-from tests.support.scenarios import voting_site
+from tests.support.app import client_of, client_with_new_seat
+from tests.support.scenario import EXAMPLE
 from tests.support.scenarios.voting_site import open_vote
-from tests.works.sample_lists import make_works_scenario
-
-__all__ = ["app_and_letter"]
-
-site = voting_site.site  # fixture
+from tests.support.works.sample_lists import make_works_scenario
 
 
 def read_links(client, path):

@@ -14,19 +14,13 @@ from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.rounds.earlier_signers import list_earlier_signers
 from portal.signoffs.rounds.reminders import send_manual_reminders
 from portal.signoffs.signed_works.entries import list_entries
-from tests.signoffs.conftest import make_scenario  # noqa: F401 - a fixture
-from tests.signoffs.requests.helpers import anonymous_actor
-from tests.signoffs.scenario import CONSENTS
+from tests.support.scenario import CONSENTS
 from tests.support.scenarios.corrections import amend, confirm, propose_recipient, submit_objection
 from tests.support.scenarios.office import LINES
-from tests.support.scenarios.voting_site import Site, site  # noqa: F401 - a fixture
-from tests.support.sending import link_visitor
-from tests.support.sending.fixtures import app, office
+from tests.support.scenarios.voting_site import Site
 from tests.support.sending.link_visitor import Visitor, read_mail, revise
+from tests.support.signoffs.requests import anonymous_actor
 
-__all__ = ["app", "office"]
-
-letter = link_visitor.letter  # the fixture
 pytestmark = pytest.mark.integration
 
 
@@ -80,7 +74,7 @@ def test_listing_follows_the_last_choice_and_ends_with_signing(app, letter):
     assert "not listed" not in jane.text
 
 
-def test_correction_outdates_only_the_signature_that_did_not_allow_it(site):  # noqa: F811
+def test_correction_outdates_only_the_signature_that_did_not_allow_it(site):
     scenario, deadline = site.scenario, site.scenario.staff.at + timedelta(days=14)
     db.run(cancel_round, scenario.staff, round_id=scenario.open(deadline=deadline).id, reason="Early.")
     scenario.open(deadline=deadline)
@@ -93,7 +87,7 @@ def test_correction_outdates_only_the_signature_that_did_not_allow_it(site):  # 
     assert line.member_id == scenario.member_ids[1]
 
 
-def test_status_reports_other_answers_from_an_earlier_round(site):  # noqa: F811
+def test_status_reports_other_answers_from_an_earlier_round(site):
     scenario, deadline = site.scenario, site.scenario.staff.at + timedelta(days=14)
     first = scenario.open(rule="1", deadline=deadline)
     scenario.sign(0)
@@ -105,7 +99,7 @@ def test_status_reports_other_answers_from_an_earlier_round(site):  # noqa: F811
     assert answers == ["Withdrew earlier", "Declined earlier", "Abstained earlier"]
 
 
-def test_officer_sees_the_corrected_recipient_and_who_objected(site):  # noqa: F811
+def test_officer_sees_the_corrected_recipient_and_who_objected(site):
     scenario = site.scenario
     view = scenario.open("1/3", deadline=scenario.staff.at + timedelta(days=14))
     scenario.sign(0)
@@ -125,7 +119,7 @@ def test_officer_sees_the_corrected_recipient_and_who_objected(site):  # noqa: F
 
 
 @pytest.mark.parametrize("requests", [True, False])
-def test_reminder_does_not_tell_an_objector_that_it_never_answered(site, requests):  # noqa: F811
+def test_reminder_does_not_tell_an_objector_that_it_never_answered(site, requests):
     scenario = site.scenario
     view = scenario.open(requests=requests, deadline=scenario.staff.at + timedelta(days=14))
     scenario.sign(0)
@@ -138,7 +132,7 @@ def test_reminder_does_not_tell_an_objector_that_it_never_answered(site, request
         assert ("not yet received" in text or "まだ確認できて" in text) == bool(number)
 
 
-def test_officers_list_marks_a_recorded_answer(site):  # noqa: F811
+def test_officers_list_marks_a_recorded_answer(site):
     scenario = site.scenario
     view = scenario.open(deadline=scenario.staff.at + timedelta(days=14))
     signoff = scenario.sign(0).signoff
@@ -150,7 +144,7 @@ def test_officers_list_marks_a_recorded_answer(site):  # noqa: F811
     assert page.count("recorded by staff") == 1
 
 
-def test_refused_deadline_shows_the_end_of_the_objection_period(site):  # noqa: F811
+def test_refused_deadline_shows_the_end_of_the_objection_period(site):
     scenario, staff = site.scenario, site.scenario.staff
     view = scenario.open(deadline=staff.at + timedelta(days=14))
     amend(scenario, actor=staff)

@@ -10,12 +10,9 @@ from portal.drafting import service as drafting
 from portal.letters.issuance import service as issuance
 from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.rounds.closing import close_round
-from tests.application.small_app import client_of
+from tests.support.app import client_of
 from tests.support.scenarios.unticking import FOUR
-from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_visitor import JANE, YAMADA, Visitor
-
-__all__ = ["app", "office"]
 
 pytestmark = pytest.mark.integration
 

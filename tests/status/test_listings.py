@@ -5,22 +5,20 @@ from dataclasses import replace
 import pytest
 
 from portal.works.fields.work import WorkListing
-from tests.signoffs.scenario import CONSENTS
+from tests.support.scenario import CONSENTS
 from tests.support.scenarios.exports import export_listings
-from tests.support.scenarios.works_lists import NEW, OLD, SECRET, scenario, share, site, submit  # noqa: F401
+from tests.support.scenarios.works_lists import NEW, OLD, SECRET, share, submit
 
-# ruff: noqa: F811 - the imported fixtures are used as arguments
-
-pytestmark = pytest.mark.variation
+pytestmark = [pytest.mark.variation, pytest.mark.scenario(now=True, stub_lists=False)]
 
 
-def test_work_keeps_its_own_limit_and_needs_a_signature(scenario, site):
+def test_work_keeps_its_own_limit_and_needs_a_signature(scenario, lists_site):
     secret = replace(SECRET, consent=WorkListing.withheld)
     submit(scenario, 0, OLD, secret)
     scenario.open()
     scenario.sign(0, consents=CONSENTS | {"listing": "addressee"})
     submit(scenario, 0, OLD, SECRET, NEW)
-    assert export_listings(site) == {
+    assert export_listings(lists_site) == {
         OLD.title: ["addressee"],
         SECRET.title: ["withheld"],
         NEW.title: ["withheld"],
@@ -30,11 +28,11 @@ def test_work_keeps_its_own_limit_and_needs_a_signature(scenario, site):
 @pytest.mark.parametrize(
     ("naming", "listing"), [("public", "public"), ("addressee", "addressee"), (None, "withheld")]
 )
-def test_joint_work_has_the_narrowest_listing_of_its_owners(scenario, site, naming, listing):
+def test_joint_work_has_the_narrowest_listing_of_its_owners(scenario, lists_site, naming, listing):
     share(scenario, OLD)
     scenario.open()
     scenario.sign(0)
     scenario.sign(1, consents=CONSENTS | {"naming": naming or "public"})
     if naming is None:
         scenario.withdraw(1)
-    assert export_listings(site) == {OLD.title: [listing, listing]}
+    assert export_listings(lists_site) == {OLD.title: [listing, listing]}

@@ -19,17 +19,15 @@ from portal.members.setup.settings import resolve_time_zone
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.closing import abandon_letter, cancel_round
 from portal.status import progress, todo
-from tests.application.html_checks import links, page, text_of
-from tests.application.rows import insert
-from tests.application.small_app import client_of, client_with_new_seat, small_app
 from tests.bench.query_counter import commit_unrelated_write, count_queries
-from tests.conftest import make_actor
-from tests.correspondence.conftest import app_and_letter
-from tests.signoffs.scenario import DUE, EXAMPLE, build_scenario, start_of_minute
+from tests.support.actors import make_actor
+from tests.support.app import client_of, client_with_new_seat, create_test_app
+from tests.support.databases import use_sqlite_copy
+from tests.support.html_checks import links, page, text_of
+from tests.support.rows import insert
+from tests.support.scenario import DUE, EXAMPLE, build_scenario, start_of_minute
 from tests.support.stubs import replace_function
-from tests.works.sample_lists import make_works_scenario
-
-__all__ = ["app_and_letter"]
+from tests.support.works.sample_lists import make_works_scenario
 
 DAY = timedelta(days=1)
 
@@ -343,7 +341,8 @@ def test_statement_count_does_not_depend_on_the_number_of_companies(tmp_path, sq
     counts = []
     for members in (4, 52):  # A page of the table has 50.
         (folder := tmp_path / str(members)).mkdir()
-        with small_app(folder, sqlite_template) as app:
+        with use_sqlite_copy(sqlite_template, folder):
+            app = create_test_app(folder)
             counts.append(count_statements_by_stage(app, members))
     assert list(counts[0]) == ["Out for comments", "Out for signature", "Approved", "Issued"]
     # The three statements for earlier choices are skipped if nobody on the page has signed, and shared with

@@ -13,16 +13,12 @@ from portal.members.invitations.signers import Invitee
 from portal.signoffs.requests.service import request_comments
 from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.sign_on.links import open_link
-from tests.application.small_app import client_of
-from tests.correspondence.conftest import app_and_letter
-from tests.signoffs.scenario import build_scenario, start_of_minute
+from tests.support.app import client_of
 from tests.support.rendering import assert_no_statements_while_rendering
 from tests.support.scenarios.corrections import amend
 from tests.support.sessions import restore_step_up
 
-__all__ = ["app_and_letter"]
-
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.scenario(officers=1, now=True, stub_lists=False)]
 
 DAY = timedelta(days=1)
 POLLING = {"Rensho-Look": "live", "HX-Request": "true"}
@@ -39,13 +35,6 @@ def render_status(app, scenario, path=None):
             assert response.status_code == 200
             pages.append(response.text)
     return "".join(pages)
-
-
-@pytest.fixture
-def scenario(app):
-    scenario = build_scenario(3, officers=1, at=start_of_minute())
-    scenario.submissions.clear()
-    return scenario
 
 
 def open_round(scenario):

@@ -24,12 +24,12 @@ from portal.signoffs.rounds.closing import cancel_round, close_round, close_roun
 from portal.signoffs.rounds.opening import add_to_roll
 from portal.signoffs.voiding.service import void_approval
 from portal.status import exports
-from tests.application.rows import insert
-from tests.application.small_app import client_of
-from tests.letters.register.issued import issue_open_vote
-from tests.signoffs.scenario import CONSENTS, start_of_minute
+from tests.support.app import client_of
 from tests.support.arguments import countersigning_arguments
+from tests.support.letters.issued import issue_open_vote
 from tests.support.queued_mail import list_mail
+from tests.support.rows import insert
+from tests.support.scenario import CONSENTS
 from tests.support.scenario_snapshots import run_or_restore
 from tests.support.scenarios.renames import rename_company
 
@@ -42,7 +42,7 @@ DECLINED = ("Declined", "", "")
 @pytest.fixture
 def issued(app, make_scenario):
     """A letter that members 0 and 1 signed, 3 declined, and 2 did not answer."""
-    return run_or_restore(_issue_with_decline, app, make_scenario(4, officers=1, at=start_of_minute()))
+    return run_or_restore(_issue_with_decline, app, make_scenario(4, officers=1, now=True))
 
 
 def _issue_with_decline(app, scenario):

@@ -1,7 +1,7 @@
 """A full record with the evidence that a certificate prints."""
 
 from portal.core.i18n.messages import msg
-from tests.lib.pdf.examples import make_full_record
+from tests.support.pdf.examples import make_full_record
 
 _EVENTS = (
     "Campaign created",

@@ -7,23 +7,12 @@ from collections.abc import Callable, Hashable
 from pathlib import Path
 
 import sqlalchemy as sa
-from alembic.runtime.migration import MigrationContext
-from alembic.script import ScriptDirectory
 
 from portal import db
 from portal.core.ids import new_id
-from portal.db.migrations import _build_alembic_config
 
 _SNAPSHOTS: dict[tuple[Hashable, bool], tuple[str, object]] = {}
 _FOLDER = tempfile.TemporaryDirectory(prefix="rensho-filled-")
-
-
-def mark_as_migrated(database: db.Database) -> None:
-    """Let commands run on a database whose tables were created from the models."""
-    with database.write.begin() as connection:
-        MigrationContext.configure(connection).stamp(
-            ScriptDirectory.from_config(_build_alembic_config()), "head"
-        )
 
 
 def fill_or_restore[FillResult](key: Hashable, fill: Callable[[], FillResult]) -> FillResult:

@@ -17,9 +17,9 @@ from portal.letters.record.schema import EditionKind
 from portal.rehearsal.scenario import submit_works_file
 from portal.signoffs.rounds import freezing
 from portal.signoffs.rounds.closing import close_round
-from tests.application.small_app import client_of
-from tests.conftest import make_actor
-from tests.signoffs.scenario import CONSENTS, build_scenario, start_of_minute
+from tests.support.actors import make_actor
+from tests.support.app import client_of
+from tests.support.scenario import CONSENTS, build_scenario, start_of_minute
 
 HIDDEN = {**CONSENTS, "naming": "unnamed", "listing": "withheld"}
 

@@ -11,7 +11,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from tests.notifications.relay import write_certificate
+from tests.support.notifications.relay import write_certificate
 from tests.support.programs import require_program
 from tests.support.servers import free_port
 from tests.support.tiers import PATIENCE

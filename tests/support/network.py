@@ -1,7 +1,7 @@
 """Block network access in tests: only loopback addresses and Unix sockets are allowed.
 
 An audit hook (PEP 578) sees every connection and DNS lookup made by Python code. A test that tries one fails,
-even if the code under test swallows the error. Import `no_network` in a conftest to enable it. Subprocesses
+even if the code under test swallows the error. Subprocesses
 are not covered.
 """
 

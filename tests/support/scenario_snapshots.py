@@ -12,8 +12,8 @@ from portal import db
 from portal.letters.installation import Installation
 from portal.notifications import mailer
 from portal.web.installation import INSTALLATION_KEY
-from tests.signoffs.scenario import SignoffScenario
 from tests.support.db_snapshots import restore_snapshot, save_snapshot
+from tests.support.scenario import SignoffScenario
 
 
 @dataclass(frozen=True)

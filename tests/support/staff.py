@@ -7,7 +7,7 @@ from portal import db
 from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.permissions import Role
 from portal.members.seats.service import add_seat
-from tests.members.conftest import make_person
+from tests.support.members.factories import make_person
 
 NOW = datetime.now(UTC)
 SYSTEM = system_actor(NOW)

@@ -12,16 +12,18 @@ A test marked ``shared("NAME")`` needs that third-party data set. Without it, th
 not run.
 
 The `database` fixture repeats a test on PostgreSQL only if it is marked ``both_databases``, in the soak,
-or with ``--all-on-postgres``.
+or with ``--all-on-postgres``, and never if the test also uses `sqlite_database`.
 """
 
 import os
 import re
 import sys
+from collections import ChainMap
 from collections.abc import Generator
 from importlib.util import find_spec
 from pathlib import Path
 from types import ModuleType
+from typing import Any
 
 import pytest
 
@@ -42,9 +44,19 @@ DATABASES = ["sqlite", pytest.param("postgres", marks=[pytest.mark.postgres, pyt
 """Parameters for a fixture that chooses its databases by the same rule as the `database` fixture."""
 
 
+@pytest.fixture(scope="session")
+def shared_data() -> Path:
+    return TEST_DATA
+
+
 def sample_size(full: int) -> int:
     """Return how many random examples to try: *full* in the soak, otherwise a fifth."""
     return full if SOAK else full // 5
+
+
+def get_marker_options(request: pytest.FixtureRequest, name: str) -> dict[str, Any]:
+    """Return the keyword arguments of a test's markers called *name*. Its own override its module's."""
+    return dict(ChainMap(*(marker.kwargs for marker in request.node.iter_markers(name))))
 
 
 def needs_only_python(item: pytest.Item) -> bool:
@@ -111,7 +123,9 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     return is_module_left_out(collection_path, config) or None
 
 
-def _is_deselected(markers: set[str], config: pytest.Config) -> bool:
+def _is_deselected(item: pytest.Item, markers: set[str], config: pytest.Config) -> bool:
+    if "postgres_repeat" in markers and "sqlite_database" in item.fixturenames:
+        return True
     if SOAK or SHORT_SOAK:
         return False
     if (
@@ -144,7 +158,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             item.add_marker(pytest.mark.integration)
         if "browser" in markers and programs.chromium() is None:
             item.add_marker(pytest.mark.skip(reason=programs.CHROMIUM.missing))
-        (deselected if _is_deselected(markers, config) else selected).append(item)
+        (deselected if _is_deselected(item, markers, config) else selected).append(item)
     config.hook.pytest_deselected(items=deselected)
     items[:] = selected
     yield  # -m and -k select here.

@@ -27,59 +27,62 @@ from portal.tasks.completion import finish_tracking
 from portal.tasks.dto import NextLink, TaskFile, TaskStep
 from portal.tasks.models import Task, TaskState
 from portal.tasks.runner import TaskResult
-from tests.tasks.conftest import AT, time_after
+from tests.tasks.scenario import AT, time_after
 
 pytestmark = pytest.mark.both_databases
 
 
-def test_task_runs_as_its_owner_and_gives_a_message_file_and_next_link(scenario):
-    task_id = scenario.enqueue(scenario.owner)
-    task = scenario.get_task(scenario.owner, task_id)
+def test_task_runs_as_its_owner_and_gives_a_message_file_and_next_link(task_scenario):
+    task_id = task_scenario.enqueue(task_scenario.owner)
+    task = task_scenario.get_task(task_scenario.owner, task_id)
     assert (task.state, task.percent, task.is_open, task.time_left) == (TaskState.waiting, 0, True, None)
-    scenario.worker().drain(time_after(seconds=1))
-    task = scenario.get_task(scenario.owner, task_id)
+    task_scenario.worker().drain(time_after(seconds=1))
+    task = task_scenario.get_task(task_scenario.owner, task_id)
     assert (task.state, task.percent, str(task.message)) == (TaskState.done, 100, "3 works exported.")
     assert task.onward is not None
     assert task.onward.path == "/campaigns"
-    assert scenario.files.get(db.read(tasks.get_task_file, scenario.owner, task_id=task_id).digest) == b"made"
-    assert scenario.runs == [scenario.owner.person_id]  # The task runs as its owner.
+    assert (
+        task_scenario.files.get(db.read(tasks.get_task_file, task_scenario.owner, task_id=task_id).digest)
+        == b"made"
+    )
+    assert task_scenario.runs == [task_scenario.owner.person_id]  # The task runs as its owner.
 
 
-def test_overlong_file_name_is_shortened_and_keeps_its_extension(scenario):
-    file = TaskFile(scenario.files.put(b"made"), "w" * 200 + ".xlsx", "text/csv", 4)
-    task_id = scenario.enqueue(scenario.owner)
-    scenario.worker(lambda *_: TaskResult(lambda *_: msg("Done"), file)).drain(time_after(seconds=1))
-    assert db.read(tasks.get_task_file, scenario.owner, task_id=task_id).name == "w" * 195 + ".xlsx"
+def test_overlong_file_name_is_shortened_and_keeps_its_extension(task_scenario):
+    file = TaskFile(task_scenario.files.put(b"made"), "w" * 200 + ".xlsx", "text/csv", 4)
+    task_id = task_scenario.enqueue(task_scenario.owner)
+    task_scenario.worker(lambda *_: TaskResult(lambda *_: msg("Done"), file)).drain(time_after(seconds=1))
+    assert db.read(tasks.get_task_file, task_scenario.owner, task_id=task_id).name == "w" * 195 + ".xlsx"
 
 
-def test_duplicate_request_returns_the_same_task_until_the_task_ends(scenario):
-    first = scenario.enqueue(scenario.owner)
-    assert scenario.enqueue(scenario.owner) == first
-    assert scenario.enqueue(scenario.other) != first
-    scenario.worker().drain(AT)
-    assert scenario.enqueue(scenario.owner) != first
+def test_duplicate_request_returns_the_same_task_until_the_task_ends(task_scenario):
+    first = task_scenario.enqueue(task_scenario.owner)
+    assert task_scenario.enqueue(task_scenario.owner) == first
+    assert task_scenario.enqueue(task_scenario.other) != first
+    task_scenario.worker().drain(AT)
+    assert task_scenario.enqueue(task_scenario.owner) != first
 
 
 @pytest.mark.parametrize(
     "use_case", [tasks.get_task, tasks.get_task_file, tasks.mark_task_seen, tasks.cancel_task]
 )
-def test_task_is_not_found_for_anyone_but_its_owner(scenario, use_case):
+def test_task_is_not_found_for_anyone_but_its_owner(task_scenario, use_case):
     """Covers another company, staff, a colleague, and the same person in another seat."""
-    task_id = scenario.enqueue(scenario.owner)
-    other_seat = replace(scenario.owner, member_id=scenario.other.member_id)
-    for actor in (scenario.other, scenario.staff, scenario.colleague, other_seat):
+    task_id = task_scenario.enqueue(task_scenario.owner)
+    other_seat = replace(task_scenario.owner, member_id=task_scenario.other.member_id)
+    for actor in (task_scenario.other, task_scenario.staff, task_scenario.colleague, other_seat):
         with pytest.raises(NotFound):
             db.run(use_case, actor, task_id=task_id)
         assert db.read(tasks.list_own_tasks, actor) == ()
         assert db.read(tasks.list_unseen_tasks, actor) == ()
-    assert len(db.read(tasks.list_own_tasks, scenario.owner)) == 1
+    assert len(db.read(tasks.list_own_tasks, task_scenario.owner)) == 1
 
 
 # --- progress -------------------------------------------------------------------------------------
 
 
-def test_task_progress_is_saved_at_most_once_a_second_with_the_time_left(scenario, monkeypatch):
-    task_id, clock = scenario.enqueue(scenario.owner), [1000.0]
+def test_task_progress_is_saved_at_most_once_a_second_with_the_time_left(task_scenario, monkeypatch):
+    task_id, clock = task_scenario.enqueue(task_scenario.owner), [1000.0]
     monkeypatch.setattr(runner.time, "monotonic", lambda: clock[0])
     snapshots = []
 
@@ -88,10 +91,10 @@ def test_task_progress_is_saved_at_most_once_a_second_with_the_time_left(scenari
         for done in range(100):
             clock[0] += 0.25
             progress(done, 100)
-            snapshots.append(scenario.get_task(scenario.owner, task_id))
+            snapshots.append(task_scenario.get_task(task_scenario.owner, task_id))
         return TaskResult(lambda _session, _actor: msg("Done."))
 
-    scenario.worker(work).run_once(AT)
+    task_scenario.worker(work).run_once(AT)
     written = [view.done for view in snapshots]
     assert written == sorted(written)
     # Starting the step saves once. After that, one call in four does.
@@ -103,138 +106,138 @@ def test_task_progress_is_saved_at_most_once_a_second_with_the_time_left(scenari
 
 
 @pytest.mark.parametrize("error", [Conflict(msg("Somebody else did something.")), DatabaseBusyError()])
-def test_failure_to_save_progress_does_not_stop_the_task(scenario, monkeypatch, error):
+def test_failure_to_save_progress_does_not_stop_the_task(task_scenario, monkeypatch, error):
     def locked(*_args, **_more):
         raise error
 
-    task_id = scenario.enqueue(scenario.owner)
+    task_id = task_scenario.enqueue(task_scenario.owner)
     with monkeypatch.context() as patch:
         patch.setattr(runner, "_save_progress", locked)
-        scenario.worker().drain(AT)
-    assert scenario.get_task(scenario.owner, task_id).state is TaskState.done
+        task_scenario.worker().drain(AT)
+    assert task_scenario.get_task(task_scenario.owner, task_id).state is TaskState.done
 
 
 # --- outcomes -------------------------------------------------------------------------------------
 
 
-def test_task_that_raises_a_conflict_shows_the_message_and_is_not_retried(scenario):
+def test_task_that_raises_a_conflict_shows_the_message_and_is_not_retried(task_scenario):
     def work(actor, payload, progress):
-        scenario.runs.append("x")
+        task_scenario.runs.append("x")
         raise Conflict(msg("The list is submitted."))
 
-    task_id, worker = scenario.enqueue(scenario.owner), scenario.worker(work)
+    task_id, worker = task_scenario.enqueue(task_scenario.owner), task_scenario.worker(work)
     worker.drain(AT)
     worker.drain(time_after(hours=1))
-    task = scenario.get_task(scenario.owner, task_id)
+    task = task_scenario.get_task(task_scenario.owner, task_id)
     assert (task.state, str(task.message)) == (TaskState.refused, "The list is submitted.")
-    assert scenario.runs == ["x"]
+    assert task_scenario.runs == ["x"]
     with pytest.raises(NotFound):
-        db.read(tasks.get_task_file, scenario.owner, task_id=task_id)
+        db.read(tasks.get_task_file, task_scenario.owner, task_id=task_id)
 
 
 @pytest.mark.parametrize("times", [runner.MAX_TASK_ATTEMPTS - 1, runner.MAX_TASK_ATTEMPTS])
-def test_task_is_retried_while_the_database_is_busy_up_to_the_attempt_limit(scenario, times):
+def test_task_is_retried_while_the_database_is_busy_up_to_the_attempt_limit(task_scenario, times):
     """The user is told that the portal is busy only after the last attempt."""
 
     def work(actor, payload, progress):
-        scenario.runs.append("x")
-        if len(scenario.runs) <= times:
+        task_scenario.runs.append("x")
+        if len(task_scenario.runs) <= times:
             raise DatabaseBusyError
         return TaskResult(lambda _session, _actor: msg("Done."))
 
-    task_id = scenario.enqueue(scenario.owner)
+    task_id = task_scenario.enqueue(task_scenario.owner)
     for minutes in range(20):
-        scenario.worker(work).drain(time_after(minutes=minutes))
-    task = scenario.get_task(scenario.owner, task_id)
-    assert len(scenario.runs) == runner.MAX_TASK_ATTEMPTS
+        task_scenario.worker(work).drain(time_after(minutes=minutes))
+    task = task_scenario.get_task(task_scenario.owner, task_id)
+    assert len(task_scenario.runs) == runner.MAX_TASK_ATTEMPTS
     assert task.state is (TaskState.done if times < runner.MAX_TASK_ATTEMPTS else TaskState.refused)
     assert ("The portal is busy" in str(task.message)) is (times == runner.MAX_TASK_ATTEMPTS)
 
 
-def test_crashing_task_is_retried_and_then_fails_without_revealing_the_exception(scenario):
+def test_crashing_task_is_retried_and_then_fails_without_revealing_the_exception(task_scenario):
     def work(actor, payload, progress):
-        scenario.runs.append("x")
+        task_scenario.runs.append("x")
         raise RuntimeError("broken")
 
-    task_id, worker = scenario.enqueue(scenario.owner), scenario.worker(work)
+    task_id, worker = task_scenario.enqueue(task_scenario.owner), task_scenario.worker(work)
     for minutes in range(20):
         worker.drain(time_after(minutes=minutes))
-    task = scenario.get_task(scenario.owner, task_id)
-    assert (task.state, len(scenario.runs)) == (TaskState.refused, runner.MAX_TASK_ATTEMPTS)
+    task = task_scenario.get_task(task_scenario.owner, task_id)
+    assert (task.state, len(task_scenario.runs)) == (TaskState.refused, runner.MAX_TASK_ATTEMPTS)
     assert "broken" not in str(task.message)
 
 
-def test_task_that_kills_its_worker_each_time_fails_permanently(scenario):
+def test_task_that_kills_its_worker_each_time_fails_permanently(task_scenario):
     """Each worker dies immediately, so no handler ever returns."""
-    task_id, at = scenario.enqueue(scenario.owner), AT
+    task_id, at = task_scenario.enqueue(task_scenario.owner), AT
     for _ in range(runner.MAX_TASK_ATTEMPTS):
         job = db.run(queue.claim_job, system_actor(at), owner="x", kinds=(tasks.RUN_JOB,))
         assert job is not None
         assert db.run(runner._claim_task, system_actor(at), errand_id=task_id) is not None
         at += queue.LEASE + timedelta(seconds=1)
-    scenario.worker().drain(at)
-    assert scenario.runs == []
-    assert scenario.get_task(scenario.owner, task_id).state is TaskState.refused
+    task_scenario.worker().drain(at)
+    assert task_scenario.runs == []
+    assert task_scenario.get_task(task_scenario.owner, task_id).state is TaskState.refused
 
 
-def test_task_cancelled_while_queued_never_starts(scenario):
-    task_id = scenario.enqueue(scenario.owner)
-    db.run(tasks.cancel_task, scenario.owner, task_id=task_id)
-    scenario.worker().drain(time_after(minutes=1))
-    assert scenario.runs == []
-    assert scenario.get_task(scenario.owner, task_id).state is TaskState.cancelled
-    assert scenario.messages() == []
+def test_task_cancelled_while_queued_never_starts(task_scenario):
+    task_id = task_scenario.enqueue(task_scenario.owner)
+    db.run(tasks.cancel_task, task_scenario.owner, task_id=task_id)
+    task_scenario.worker().drain(time_after(minutes=1))
+    assert task_scenario.runs == []
+    assert task_scenario.get_task(task_scenario.owner, task_id).state is TaskState.cancelled
+    assert task_scenario.messages() == []
     with pytest.raises(Conflict):
-        db.run(tasks.cancel_task, scenario.owner, task_id=task_id)
+        db.run(tasks.cancel_task, task_scenario.owner, task_id=task_id)
 
 
-def test_task_cancelled_while_running_changes_nothing(scenario, monkeypatch):
+def test_task_cancelled_while_running_changes_nothing(task_scenario, monkeypatch):
     monkeypatch.setattr(runner, "PROGRESS_INTERVAL", 0)
-    task_id, commits = scenario.enqueue(scenario.owner), []
+    task_id, commits = task_scenario.enqueue(task_scenario.owner), []
 
     def work(_actor, _payload, progress):
-        db.run(tasks.cancel_task, scenario.owner, task_id=task_id)
-        if len(scenario.runs) == 0:
+        db.run(tasks.cancel_task, task_scenario.owner, task_id=task_id)
+        if len(task_scenario.runs) == 0:
             progress(1, 2)  # This detects the cancellation.
         return TaskResult(lambda _session, _actor: commits.append(1) or msg("Done."))
 
-    scenario.worker(work).drain(AT)
+    task_scenario.worker(work).drain(AT)
     assert commits == []
-    assert scenario.get_task(scenario.owner, task_id).state is TaskState.cancelled
+    assert task_scenario.get_task(task_scenario.owner, task_id).state is TaskState.cancelled
 
 
-def test_task_cancelled_just_before_finishing_changes_nothing(scenario):
-    task_id, commits = scenario.enqueue(scenario.owner), []
+def test_task_cancelled_just_before_finishing_changes_nothing(task_scenario):
+    task_id, commits = task_scenario.enqueue(task_scenario.owner), []
 
     def work(_actor, _payload, progress):
-        db.run(tasks.cancel_task, scenario.owner, task_id=task_id)
+        db.run(tasks.cancel_task, task_scenario.owner, task_id=task_id)
         return TaskResult(lambda _session, _actor: commits.append(1) or msg("Done."))
 
-    scenario.worker(work).drain(AT)
+    task_scenario.worker(work).drain(AT)
     assert commits == []
-    assert scenario.get_task(scenario.owner, task_id).state is TaskState.cancelled
+    assert task_scenario.get_task(task_scenario.owner, task_id).state is TaskState.cancelled
 
 
-def test_cancelling_a_non_cancellable_task_is_rejected(scenario):
-    task_id = scenario.enqueue(scenario.owner)
+def test_cancelling_a_non_cancellable_task_is_rejected(task_scenario):
+    task_id = task_scenario.enqueue(task_scenario.owner)
     with db.transaction() as session:
         session.get_one(Task, task_id).can_cancel = False
     with pytest.raises(Conflict):
-        db.run(tasks.cancel_task, scenario.owner, task_id=task_id)
+        db.run(tasks.cancel_task, task_scenario.owner, task_id=task_id)
 
 
-def test_worker_with_an_expired_lease_does_not_finish_the_task_again(scenario):
+def test_worker_with_an_expired_lease_does_not_finish_the_task_again(task_scenario):
     """The slow worker's lease expires, and another worker finishes the task first."""
     commits = []
-    scenario.enqueue(scenario.owner)
+    task_scenario.enqueue(task_scenario.owner)
 
     def slow(actor, payload, progress):
-        if not scenario.runs:
-            scenario.runs.append("slow")
-            scenario.worker(slow).run_once(time_after(minutes=5))
+        if not task_scenario.runs:
+            task_scenario.runs.append("slow")
+            task_scenario.worker(slow).run_once(time_after(minutes=5))
         return TaskResult(lambda _session, actor: commits.append(actor.at) or msg("Done."))
 
-    scenario.worker(slow).run_once(AT)
+    task_scenario.worker(slow).run_once(AT)
     assert len(commits) == 1
     assert commits[0] >= time_after(minutes=5)
 
@@ -262,8 +265,8 @@ def run_and_list_emails(scenario, seconds: float, *, was_seen: bool) -> list[tup
     return scenario.messages()
 
 
-def test_long_task_sends_an_email_in_its_owners_language(scenario):
-    [(recipient, language, template, context)] = run_and_list_emails(scenario, 11, was_seen=True)
+def test_long_task_sends_an_email_in_its_owners_language(task_scenario):
+    [(recipient, language, template, context)] = run_and_list_emails(task_scenario, 11, was_seen=True)
     assert (recipient, language, template) == ("p2@member.example", "ja", "errands/ended")
     values = json.loads(context)
     assert values["has_file"] is True
@@ -281,25 +284,25 @@ def test_long_task_sends_an_email_in_its_owners_language(scenario):
     assert f"/work/{values['errand_id']}" in text
 
 
-def test_short_task_sends_an_email_only_if_its_result_was_not_seen(scenario):
-    assert run_and_list_emails(scenario, 1, was_seen=True) == []
-    assert len(run_and_list_emails(scenario, 1, was_seen=False)) == 1
+def test_short_task_sends_an_email_only_if_its_result_was_not_seen(task_scenario):
+    assert run_and_list_emails(task_scenario, 1, was_seen=True) == []
+    assert len(run_and_list_emails(task_scenario, 1, was_seen=False)) == 1
 
 
-def test_task_can_be_marked_as_seen_only_after_finishing(scenario):
-    task_id = scenario.enqueue(scenario.owner)
-    db.run(tasks.mark_task_seen, scenario.owner, task_id=task_id)
-    assert len(db.read(tasks.list_unseen_tasks, scenario.owner)) == 1
-    scenario.worker().drain(AT)
-    assert len(db.read(tasks.list_unseen_tasks, scenario.owner)) == 1
-    db.run(tasks.mark_task_seen, scenario.owner, task_id=task_id)
-    assert db.read(tasks.list_unseen_tasks, scenario.owner) == ()
+def test_task_can_be_marked_as_seen_only_after_finishing(task_scenario):
+    task_id = task_scenario.enqueue(task_scenario.owner)
+    db.run(tasks.mark_task_seen, task_scenario.owner, task_id=task_id)
+    assert len(db.read(tasks.list_unseen_tasks, task_scenario.owner)) == 1
+    task_scenario.worker().drain(AT)
+    assert len(db.read(tasks.list_unseen_tasks, task_scenario.owner)) == 1
+    db.run(tasks.mark_task_seen, task_scenario.owner, task_id=task_id)
+    assert db.read(tasks.list_unseen_tasks, task_scenario.owner) == ()
 
 
 # --- tracking another package's job --------------------------------------------------------------
 
 
-def test_tracking_task_shows_a_jobs_progress_and_sends_no_email(scenario):
+def test_tracking_task_shows_a_jobs_progress_and_sends_no_email(task_scenario):
     def track(actor):
         return db.run(
             tasks.track_job,
@@ -312,38 +315,38 @@ def test_tracking_task_shows_a_jobs_progress_and_sends_no_email(scenario):
         )
 
     assert track(system_actor(AT)) is None
-    task_id = track(scenario.staff)
-    assert track(scenario.staff) == task_id
+    task_id = track(task_scenario.staff)
+    assert track(task_scenario.staff) == task_id
     progress = runner.JobProgress("seal:1", time_after(seconds=1))
     progress.step(1)
-    task = scenario.get_task(scenario.staff, task_id)
+    task = task_scenario.get_task(task_scenario.staff, task_id)
     assert (task.state, task.step, task.percent) == (TaskState.running, 1, 50)
     db.run(
         lambda s, actor: finish_tracking(s, actor, key="seal:1", message=msg("Done.")),
         system_actor(time_after(minutes=1)),
     )
     progress.step(1)  # Progress after the task has finished is ignored.
-    assert scenario.get_task(scenario.staff, task_id).state is TaskState.done
-    scenario.worker().drain(time_after(hours=1))
-    assert scenario.messages() == []  # The job's package sends its own email.
+    assert task_scenario.get_task(task_scenario.staff, task_id).state is TaskState.done
+    task_scenario.worker().drain(time_after(hours=1))
+    assert task_scenario.messages() == []  # The job's package sends its own email.
     runner.JobProgress("nobody:asked", AT).step(0)
 
 
 # --- clean-up -------------------------------------------------------------------------------------
 
 
-def test_task_file_is_deleted_after_the_retention_period(scenario):
-    task_id = scenario.enqueue(scenario.owner, given=scenario.files.put(b"given"))
-    scenario.worker().drain(AT)
-    file = scenario.get_task(scenario.owner, task_id).file
+def test_task_file_is_deleted_after_the_retention_period(task_scenario):
+    task_id = task_scenario.enqueue(task_scenario.owner, given=task_scenario.files.put(b"given"))
+    task_scenario.worker().drain(AT)
+    file = task_scenario.get_task(task_scenario.owner, task_id).file
     day_six, day_eight = (
-        replace(scenario.owner, at=time_after(days=6)),
-        replace(scenario.owner, at=time_after(days=8)),
+        replace(task_scenario.owner, at=time_after(days=6)),
+        replace(task_scenario.owner, at=time_after(days=8)),
     )
     week = timedelta(days=7)
     assert not db.read(runner.has_expired_tasks, day_six, retention=week)
-    runner.clean_up_tasks(day_six, scenario.files, retention=week)
-    assert scenario.files.get(db.read(tasks.get_task_file, day_six, task_id=task_id).digest) == b"made"
+    runner.clean_up_tasks(day_six, task_scenario.files, retention=week)
+    assert task_scenario.files.get(db.read(tasks.get_task_file, day_six, task_id=task_id).digest) == b"made"
     later_id = db.run(
         tasks.enqueue_task,
         day_eight,
@@ -352,18 +355,22 @@ def test_task_file_is_deleted_after_the_retention_period(scenario):
         title=msg("View"),
         steps=(),
         payload={},
-        given=scenario.files.put(b"given"),
+        given=task_scenario.files.put(b"given"),
     )
     assert db.read(runner.has_expired_tasks, day_eight, retention=week)
-    runner.clean_up_tasks(day_eight, scenario.files, retention=2 * week)
-    assert scenario.files.is_intact(db.read(tasks.get_task_file, day_eight, task_id=task_id).digest)
-    runner.clean_up_tasks(day_eight, scenario.files, retention=week)
-    assert not scenario.files.is_intact(file.digest)
+    runner.clean_up_tasks(day_eight, task_scenario.files, retention=2 * week)
+    assert task_scenario.files.is_intact(db.read(tasks.get_task_file, day_eight, task_id=task_id).digest)
+    runner.clean_up_tasks(day_eight, task_scenario.files, retention=week)
+    assert not task_scenario.files.is_intact(file.digest)
     with pytest.raises(NotFound, match="file has expired"):
         db.read(tasks.get_task_file, day_eight, task_id=task_id)
-    assert scenario.files.is_intact(scenario.files.put(b"given"))  # Another task still needs this file.
-    runner.clean_up_tasks(replace(scenario.owner, at=time_after(days=31)), scenario.files, retention=week)
-    assert [view.id for view in db.read(tasks.list_own_tasks, scenario.owner)] == [later_id]
+    assert task_scenario.files.is_intact(
+        task_scenario.files.put(b"given")
+    )  # Another task still needs this file.
+    runner.clean_up_tasks(
+        replace(task_scenario.owner, at=time_after(days=31)), task_scenario.files, retention=week
+    )
+    assert [view.id for view in db.read(tasks.list_own_tasks, task_scenario.owner)] == [later_id]
 
 
 # --- a worker is killed ---------------------------------------------------------------------------
@@ -386,34 +393,36 @@ def _run_until_killed(url: str, folder: str) -> None:
 
 @pytest.mark.integration
 @pytest.mark.slow
-def test_task_of_a_killed_worker_restarts_and_finishes_once(scenario, database, tmp_path):
-    task_id = scenario.enqueue(scenario.owner)
+def test_task_of_a_killed_worker_restarts_and_finishes_once(task_scenario, database, tmp_path):
+    task_id = task_scenario.enqueue(task_scenario.owner)
     process = multiprocessing.get_context("spawn").Process(
         target=_run_until_killed, args=(database.url, str(tmp_path))
     )
     process.start()
     until = time.monotonic() + 60
-    while scenario.get_task(scenario.owner, task_id).done == 0:
+    while task_scenario.get_task(task_scenario.owner, task_id).done == 0:
         assert process.is_alive()
         assert time.monotonic() < until
         time.sleep(0.1)
     os.kill(process.pid, signal.SIGKILL)
     process.join(20)
-    task = scenario.get_task(scenario.owner, task_id)
+    task = task_scenario.get_task(task_scenario.owner, task_id)
     assert (task.state, task.done > 0) == (TaskState.running, True)
     assert task.is_stalled(time_after(minutes=5))
-    worker = scenario.worker()
+    worker = task_scenario.worker()
     worker.drain(time_after(seconds=30))
-    assert scenario.get_task(scenario.owner, task_id).state is TaskState.running  # its lease has not ended
+    assert (
+        task_scenario.get_task(task_scenario.owner, task_id).state is TaskState.running
+    )  # its lease has not ended
     worker.drain(time_after(minutes=2))
-    task = scenario.get_task(scenario.owner, task_id)
-    assert (task.state, scenario.runs) == (TaskState.done, [scenario.owner.person_id])
+    task = task_scenario.get_task(task_scenario.owner, task_id)
+    assert (task.state, task_scenario.runs) == (TaskState.done, [task_scenario.owner.person_id])
     worker.drain(time_after(hours=1))
-    assert len(scenario.messages()) == 1
+    assert len(task_scenario.messages()) == 1
 
 
-def test_unique_constraint_rejects_a_duplicate_open_task(scenario, database):
-    scenario.enqueue(scenario.owner)
+def test_unique_constraint_rejects_a_duplicate_open_task(task_scenario, database):
+    task_scenario.enqueue(task_scenario.owner)
     row = dict(db.get_database().read.connect().execute(sa.text("SELECT * FROM errand")).mappings().one())
     row["id"] = "f" * 32
     names = ", ".join(row)

@@ -15,18 +15,18 @@ from portal.tasks import service as tasks
 from portal.worker import make_worker, make_workers
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.formats.spreadsheet import SMALL_ROWS, is_small_file, read_works_file
-from tests.application.html_checks import page, text_of
-from tests.application.rows import insert
-from tests.application.small_app import client_with_new_seat, submit
-from tests.conftest import make_actor
-from tests.works.sample_lists import MEMBER_ROLES, WorksScenario, make_works_scenario
+from tests.support.actors import make_actor
+from tests.support.app import client_with_new_seat, submit
+from tests.support.html_checks import page, text_of
+from tests.support.rows import insert
+from tests.support.works.sample_lists import MEMBER_ROLES, WorksScenario, make_works_scenario
 from tests.works.workbooks import build_xlsx
 
 LARGE_ROW_COUNT = SMALL_ROWS + 500
 
 
 @pytest.fixture
-def scenario(app: Flask) -> WorksScenario:
+def works_with_emails(app: Flask) -> WorksScenario:
     scenario = make_works_scenario()
     with db.get_database().write.begin() as connection:  # Let the users receive email.
         connection.execute(
@@ -70,8 +70,11 @@ def test_upload_counts_as_small_only_within_the_row_and_size_limits(data, expect
 
 
 @pytest.mark.variation
-def test_large_works_file_is_previewed_and_imported_in_background_tasks(app, scenario):
-    client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+def test_large_works_file_is_previewed_and_imported_in_background_tasks(app, works_with_emails):
+    client, works_path = (
+        client_with_new_seat(app, works_with_emails.one),
+        f"/campaigns/{works_with_emails.campaign_id}/works",
+    )
     response = upload(client, works_path, build_csv(LARGE_ROW_COUNT, bad=3), "作品 リスト.csv")
     task_path = response.headers["Location"]
     assert re.fullmatch(r"/work/[0-9a-f]{32}", task_path)
@@ -85,7 +88,7 @@ def test_large_works_file_is_previewed_and_imported_in_background_tasks(app, sce
     ):
         assert text in queued_text
     assert "http-equiv" not in client.get(task_path).text
-    assert scenario.list(scenario.one).upload is None
+    assert works_with_emails.list(works_with_emails.one).upload is None
     assert "1 task running" in get_page_text(client.get("/search"))
     drain(app)
     result_page = client.get(task_path)
@@ -100,9 +103,9 @@ def test_large_works_file_is_previewed_and_imported_in_background_tasks(app, sce
     digest = re.search(r'name="shown"[^>]*value="([^"]+)"', client.get(f"{works_path}/preview").text).group(1)
     response = submit(client, f"{works_path}/confirm", on=f"{works_path}/preview", do="replace", shown=digest)
     assert "/work/" in response.headers["Location"]
-    assert scenario.list(scenario.one).count == 0
+    assert works_with_emails.list(works_with_emails.one).count == 0
     drain(app)
-    assert scenario.list(scenario.one).count == LARGE_ROW_COUNT - 3
+    assert works_with_emails.list(works_with_emails.one).count == LARGE_ROW_COUNT - 3
     assert f"Your list now has {LARGE_ROW_COUNT - 3:,} works." in get_page_text(
         client.get(response.headers["Location"])
     )
@@ -110,8 +113,11 @@ def test_large_works_file_is_previewed_and_imported_in_background_tasks(app, sce
 
 
 @pytest.mark.variation
-def test_unreadable_large_works_file_is_rejected_with_the_line_number(app, scenario):
-    client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+def test_unreadable_large_works_file_is_rejected_with_the_line_number(app, works_with_emails):
+    client, works_path = (
+        client_with_new_seat(app, works_with_emails.one),
+        f"/campaigns/{works_with_emails.campaign_id}/works",
+    )
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT) + b'\n"A\n').headers["Location"]
     drain(app)
     text = get_page_text(client.get(task_path))
@@ -122,19 +128,25 @@ def test_unreadable_large_works_file_is_rejected_with_the_line_number(app, scena
 
 
 @pytest.mark.integration
-def test_background_import_does_not_change_a_list_that_was_submitted_meanwhile(app, scenario):
-    scenario.fill(scenario.one, WorkRow("A", kind=WorkKind.tv))
-    client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+def test_background_import_does_not_change_a_list_that_was_submitted_meanwhile(app, works_with_emails):
+    works_with_emails.fill(works_with_emails.one, WorkRow("A", kind=WorkKind.tv))
+    client, works_path = (
+        client_with_new_seat(app, works_with_emails.one),
+        f"/campaigns/{works_with_emails.campaign_id}/works",
+    )
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
-    scenario.submit(scenario.one)
+    works_with_emails.submit(works_with_emails.one)
     drain(app)
     assert "This list has been submitted." in get_page_text(client.get(task_path))
-    assert scenario.list(scenario.one).upload is None
+    assert works_with_emails.list(works_with_emails.one).upload is None
 
 
 @pytest.mark.variation
-def test_finished_task_is_announced_once_on_the_next_page(app, scenario):
-    client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+def test_finished_task_is_announced_once_on_the_next_page(app, works_with_emails):
+    client, works_path = (
+        client_with_new_seat(app, works_with_emails.one),
+        f"/campaigns/{works_with_emails.campaign_id}/works",
+    )
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
     drain(app)
     polled = client.get("/search", headers={"X-Looks-Again": "1"})
@@ -149,12 +161,15 @@ def test_finished_task_is_announced_once_on_the_next_page(app, scenario):
 
 
 @pytest.mark.integration
-def test_task_pages_return_404_for_other_users(app, scenario):
-    owner, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+def test_task_pages_return_404_for_other_users(app, works_with_emails):
+    owner, works_path = (
+        client_with_new_seat(app, works_with_emails.one),
+        f"/campaigns/{works_with_emails.campaign_id}/works",
+    )
     task_path = upload(owner, works_path, build_csv(LARGE_ROW_COUNT), "canary.csv").headers["Location"]
-    colleague = make_actor(*MEMBER_ROLES, member_id=scenario.one.member_id)
+    colleague = make_actor(*MEMBER_ROLES, member_id=works_with_emails.one.member_id)
     db.run(lambda session, _a: insert(session, "person", id=colleague.person_id), colleague)
-    for actor in (scenario.other, scenario.staff, colleague):
+    for actor in (works_with_emails.other, works_with_emails.staff, colleague):
         client = client_with_new_seat(app, actor)
         for path in (task_path, f"{task_path}/file"):
             assert client.get(path).status_code == 404
@@ -167,20 +182,26 @@ def test_task_pages_return_404_for_other_users(app, scenario):
 
 
 @pytest.mark.variation
-def test_import_cancelled_from_the_task_page_changes_nothing(app, scenario):
-    client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+def test_import_cancelled_from_the_task_page_changes_nothing(app, works_with_emails):
+    client, works_path = (
+        client_with_new_seat(app, works_with_emails.one),
+        f"/campaigns/{works_with_emails.campaign_id}/works",
+    )
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
     assert submit(client, f"{task_path}/stop", on=task_path).status_code == 303
     drain(app)
     assert "No changes were made." in get_page_text(client.get(task_path))
-    assert scenario.list(scenario.one).upload is None
+    assert works_with_emails.list(works_with_emails.one).upload is None
     assert submit(client, f"{task_path}/stop", on="/account").location == task_path
     assert "This task has already finished." in get_page_text(client.get(task_path))
 
 
 @pytest.mark.variation
-def test_task_page_is_shown_in_japanese(app, scenario):
-    client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+def test_task_page_is_shown_in_japanese(app, works_with_emails):
+    client, works_path = (
+        client_with_new_seat(app, works_with_emails.one),
+        f"/campaigns/{works_with_emails.campaign_id}/works",
+    )
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
     submit(client, "/language", on=task_path, language="ja", next=task_path)
     text = get_page_text(client.get(task_path))
@@ -191,12 +212,17 @@ def test_task_page_is_shown_in_japanese(app, scenario):
 
 
 @pytest.mark.integration
-def test_long_works_list_is_exported_in_a_background_task(app, scenario):
-    scenario.fill(scenario.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(LARGE_ROW_COUNT)))
-    submission = scenario.submit(scenario.one)
-    own_client, staff = client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)
-    works_path = f"/campaigns/{scenario.campaign_id}/works"
-    submission_path = f"{works_path}/members/{scenario.one.member_id}/submissions/{submission.id}"
+def test_long_works_list_is_exported_in_a_background_task(app, works_with_emails):
+    works_with_emails.fill(
+        works_with_emails.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(LARGE_ROW_COUNT))
+    )
+    submission = works_with_emails.submit(works_with_emails.one)
+    own_client, staff = (
+        client_with_new_seat(app, works_with_emails.one),
+        client_with_new_seat(app, works_with_emails.staff),
+    )
+    works_path = f"/campaigns/{works_with_emails.campaign_id}/works"
+    submission_path = f"{works_path}/members/{works_with_emails.one.member_id}/submissions/{submission.id}"
     for client, path in (
         (own_client, f"{works_path}/works.csv"),
         (own_client, f"{works_path}/works.xlsx"),
@@ -214,20 +240,26 @@ def test_long_works_list_is_exported_in_a_background_task(app, scenario):
         assert len(read_works_file(file.data).rows) == LARGE_ROW_COUNT
     for path in (f"{works_path}/works.exe", f"{submission_path}.exe"):
         assert own_client.get(path).status_code == 404
-    other_client = client_with_new_seat(app, scenario.other)
+    other_client = client_with_new_seat(app, works_with_emails.other)
     assert submit(other_client, f"{submission_path}.csv", on="/account").status_code == 404
     assert other_client.get(f"{submission_path}.csv").status_code == 404
 
 
 @pytest.mark.variation
-def test_queued_export_fails_if_the_member_has_left_the_campaign(app, scenario):
+def test_queued_export_fails_if_the_member_has_left_the_campaign(app, works_with_emails):
     """Access is checked again when the export runs."""
-    scenario.fill(scenario.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(LARGE_ROW_COUNT)))
-    client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+    works_with_emails.fill(
+        works_with_emails.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(LARGE_ROW_COUNT))
+    )
+    client, works_path = (
+        client_with_new_seat(app, works_with_emails.one),
+        f"/campaigns/{works_with_emails.campaign_id}/works",
+    )
     task_path = submit(client, f"{works_path}/works.csv").headers["Location"]
     with db.get_database().write.begin() as connection:
         connection.execute(
-            sa.text("DELETE FROM participation WHERE member_id = :id"), {"id": scenario.one.member_id}
+            sa.text("DELETE FROM participation WHERE member_id = :id"),
+            {"id": works_with_emails.one.member_id},
         )
     drain(app)
     assert "Failed" in get_page_text(client.get(task_path))
@@ -235,9 +267,9 @@ def test_queued_export_fails_if_the_member_has_left_the_campaign(app, scenario):
 
 @pytest.mark.variation
 @pytest.mark.parametrize("database", ["sqlite"], indirect=True)  # The test reads SQLite's query plan.
-def test_each_page_looks_up_unseen_tasks_with_one_indexed_query(app, scenario):
+def test_each_page_looks_up_unseen_tasks_with_one_indexed_query(app, works_with_emails):
     """Anonymous users cause no such query."""
-    client = client_with_new_seat(app, scenario.one)
+    client = client_with_new_seat(app, works_with_emails.one)
     statements = []
 
     @event.listens_for(db.get_database().read, "before_cursor_execute")
@@ -271,9 +303,14 @@ def test_every_job_kind_is_assigned_to_exactly_one_of_the_five_workers(app):
     assert fast._endless == combined._endless == {"letters.seal", "letters.archive"}
 
 
-def test_task_is_hidden_from_the_same_person_in_another_seat(app, scenario):
-    client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+def test_task_is_hidden_from_the_same_person_in_another_seat(app, works_with_emails):
+    client, works_path = (
+        client_with_new_seat(app, works_with_emails.one),
+        f"/campaigns/{works_with_emails.campaign_id}/works",
+    )
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
-    other_seat = client_with_new_seat(app, replace(scenario.one, member_id=scenario.other.member_id))
+    other_seat = client_with_new_seat(
+        app, replace(works_with_emails.one, member_id=works_with_emails.other.member_id)
+    )
     assert other_seat.get(task_path).status_code == 404
     assert "1 task running" not in other_seat.get("/search").text

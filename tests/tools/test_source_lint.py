@@ -78,12 +78,19 @@ def test_source_lint_fails_when_there_are_no_models(tmp_path: Path, capsys) -> N
 
 
 @pytest.mark.parametrize(
-    "line", ["from tests.works.test_views import page", "from tests.works import test_views"]
+    ("file", "line", "name"),
+    [
+        ("test_other.py", "from tests.works.test_views import page", "works.test_views.page"),
+        ("test_other.py", "from tests.works import test_views", "works.test_views"),
+        ("test_other.py", "from tests.works import (\n    rows,\n    conftest,\n)", "works.conftest"),
+        ("test_other.py", "import tests.conftest", "conftest"),
+        ("support/rows.py", "from tests.works.lists import ROWS", "works.lists.ROWS"),
+    ],
 )
-def test_source_lint_fails_on_import_from_a_test_module(root: Path, capsys, line) -> None:
-    write_file(root / "tests/test_other.py", line)
+def test_source_lint_fails_on_a_forbidden_import_between_tests(root: Path, capsys, file, line, name) -> None:
+    write_file(root / "tests" / file, line)
     assert source_lint.main(root) == 1
-    assert capsys.readouterr().out.startswith("tests/test_other.py: imports a test module")
+    assert capsys.readouterr().out.startswith(f"tests/{file}: imports tests.{name}")
 
 
 SCHEMAS = """

@@ -9,7 +9,6 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-import pyotp
 import pytest
 import time_machine
 from flask import Flask
@@ -18,10 +17,10 @@ from portal import db
 from portal.app import create_app
 from portal.config.environment import from_environment
 from portal.core.ids import new_id
+from tests.support.client import ApiClient, find_in_outbox
 from tests.support.db_snapshots import restore_snapshot, save_snapshot
-from tests.upgrade.client import CODE_PATTERN, ApiClient, Browser, find_in_outbox
+from tests.upgrade.steps import BASELINES, run_command
 
-BASELINES = sorted(path.parent for path in Path(__file__).parent.glob("baselines/*/manifest.json"))
 _MIGRATED_DATABASES: dict[Path, str] = {}
 
 
@@ -32,43 +31,6 @@ class Baseline:
     folder: Path
     snapshot: Path
     manifest: dict[str, Any]
-
-
-def run_command(app: Flask, *arguments: object) -> str:
-    """Run a ``portal`` command, require that it succeeds and return its output."""
-    result = app.test_cli_runner().invoke(args=["portal", *map(str, arguments)], catch_exceptions=False)
-    assert result.exit_code == 0, result.output
-    return result.output
-
-
-def sign_in(app, baseline, who, *, with_recovery_code=False):
-    person = baseline.manifest["people"][who]
-    browser = Browser(app).open_page("/sign-in")
-    browser.submit_form(email=person["email"], password=baseline.manifest["password"])
-    if with_recovery_code:
-        browser.submit_form(recovery=person["recovery"])
-    else:
-        browser.submit_form(code=pyotp.TOTP(person["totp"]).now())
-    assert person["name"] in browser.open_page("/account").text
-    return browser
-
-
-def approve(app, link, signer, read_email):
-    browser = Browser(app).open_page(link).submit_form(decision="approve", title="Director", naming="public")
-    browser.submit_form(email_code=read_email(signer["email"], CODE_PATTERN))
-
-
-def issue_round(app, baseline, api, campaign_id, round_id):
-    """Countersign on Status, and return a function that downloads a file of the issued letter."""
-    path = f"/campaigns/{campaign_id}/issues"
-    earlier = {issue["id"] for issue in api.read_resource(path)}
-    staff = sign_in(app, baseline, "staff").open_page(f"/rounds/{round_id}")
-    staff.press_button(
-        "Countersign and issue", password=baseline.manifest["password"], accept_empty_annex="y"
-    )
-    run_command(app, "worker", "--once")
-    (issue_id,) = {issue["id"] for issue in api.read_resource(path)} - earlier
-    return lambda name: staff.download_file(f"/issues/{issue_id}/{name}")
 
 
 @pytest.fixture(scope="session", params=[path.name for path in BASELINES])

@@ -5,8 +5,8 @@ import json
 
 import pytest
 
-from tests.upgrade.client import Browser
-from tests.upgrade.conftest import approve, issue_round, sign_in
+from tests.support.client import Browser
+from tests.upgrade.steps import approve, issue_round, sign_in
 
 pytestmark = pytest.mark.parametrize("baseline", ["71ec6a8c"], indirect=True)
 

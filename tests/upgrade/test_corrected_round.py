@@ -7,8 +7,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 import time_machine
 
-from tests.upgrade.client import Browser
-from tests.upgrade.conftest import approve, issue_round
+from tests.support.client import Browser
+from tests.upgrade.steps import approve, issue_round
 
 pytestmark = pytest.mark.parametrize("baseline", ["581f2aac"], indirect=True)
 

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from tests.upgrade.client import CODE_PATTERN, Browser
-from tests.upgrade.conftest import approve, issue_round, sign_in
+from tests.support.client import CODE_PATTERN, Browser
+from tests.upgrade.steps import approve, issue_round, sign_in
 
 pytestmark = pytest.mark.parametrize("baseline", ["0e5ccd6e"], indirect=True)
 

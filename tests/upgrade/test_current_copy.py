@@ -8,7 +8,7 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.letters import current_copy, service
 from portal.letters.register.addenda import LetterAddenda
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 
 
 @pytest.mark.integration

@@ -21,10 +21,10 @@ from portal.letters.verification.pdf_reader import SealedPdf
 from portal.signoffs.receipts import pdf
 from portal.signoffs.receipts.pdf import ReceiptLayout, render_receipt_pdf
 from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
-from tests.cli import runner
-from tests.lib.pdf.poppler import extract_pdf_pages, extract_pdf_text, strip_whitespace
+from tests.support.cli import runner
+from tests.support.pdf.poppler import extract_pdf_pages, extract_pdf_text, strip_whitespace
 from tests.support.upgrade.documents import read_receipt
-from tests.upgrade.conftest import BASELINES, run_command
+from tests.upgrade.steps import BASELINES, run_command
 
 RECEIPT_KINDS = {
     "cbf6230": ("approve", "reservation", "abstain", "decline", "withdraw", "recorded"),

@@ -5,7 +5,7 @@ import pytest
 from portal import db
 from portal.members.people.colleagues import get_person_entry_id
 from portal.sending.drafts import list_planned_signers
-from tests.upgrade.conftest import sign_in
+from tests.upgrade.steps import sign_in
 
 pytestmark = [
     pytest.mark.integration,

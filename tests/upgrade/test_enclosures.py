@@ -9,8 +9,8 @@ from portal.core.digest import digest_bytes
 from portal.letters.verification.pdf_reader import SealedPdf
 from portal.signoffs.receipts.layouts import v5 as layout_v5
 from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME
-from tests.upgrade.client import Browser
-from tests.upgrade.conftest import approve, issue_round, sign_in
+from tests.support.client import Browser
+from tests.upgrade.steps import approve, issue_round, sign_in
 
 pytestmark = [pytest.mark.variation, pytest.mark.parametrize("baseline", ["aadad93d"], indirect=True)]
 

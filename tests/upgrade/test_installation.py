@@ -13,11 +13,11 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.ids import new_id
-from tests.application.crawl import crawl
+from tests.support.client import CODE_PATTERN, LINK_PATTERN, ApiClient, Browser, find_in_outbox
+from tests.support.crawl import crawl
 from tests.support.sessions import client_for
 from tests.support.upgrade.documents import assert_registered
-from tests.upgrade.client import CODE_PATTERN, LINK_PATTERN, ApiClient, Browser, find_in_outbox
-from tests.upgrade.conftest import run_command, sign_in
+from tests.upgrade.steps import run_command, sign_in
 
 APPEND_ONLY = {"/log/entries": "position", "/messages": "id"}
 """Lists that signing in or a migration may add to, with the field that identifies an item."""

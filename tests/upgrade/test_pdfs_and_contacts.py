@@ -4,8 +4,8 @@ import io
 
 import pytest
 
-from tests.upgrade.client import Browser
-from tests.upgrade.conftest import approve, run_command, sign_in
+from tests.support.client import Browser
+from tests.upgrade.steps import approve, run_command, sign_in
 
 pytestmark = [pytest.mark.integration, pytest.mark.parametrize("baseline", ["31af2408"], indirect=True)]
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.upgrade.conftest import approve, issue_round
+from tests.upgrade.steps import approve, issue_round
 
 pytestmark = [pytest.mark.integration, pytest.mark.parametrize("baseline", ["6f0a8feb"], indirect=True)]
 

@@ -4,8 +4,8 @@ import pytest
 
 from portal import db
 from portal.members.people.signers import get_company_signers
-from tests.upgrade.client import Browser
-from tests.upgrade.conftest import approve
+from tests.support.client import Browser
+from tests.upgrade.steps import approve
 
 pytestmark = [
     pytest.mark.integration,

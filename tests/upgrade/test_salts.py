@@ -5,7 +5,7 @@ import json
 import pytest
 
 from portal.core.digest import digest_of
-from tests.upgrade.conftest import approve, issue_round, run_command
+from tests.upgrade.steps import approve, issue_round, run_command
 
 
 @pytest.mark.parametrize(

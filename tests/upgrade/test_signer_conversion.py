@@ -11,7 +11,7 @@ from portal import db
 from portal.members.models import Invitation, InvitationLink, Seat
 from portal.members.people.signers import find_company_signer
 from portal.sending.drafts import list_planned_signers
-from tests.upgrade.conftest import run_command
+from tests.upgrade.steps import run_command
 
 pytestmark = pytest.mark.parametrize("baseline", ["89b999c1"], indirect=True)
 

@@ -7,8 +7,8 @@ import pytest
 
 from portal.letters.verification.pdf_reader import SealedPdf
 from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME, list_layout_numbers
-from tests.upgrade.client import CODE_PATTERN, Browser
-from tests.upgrade.conftest import approve, run_command, sign_in
+from tests.support.client import CODE_PATTERN, Browser
+from tests.upgrade.steps import approve, run_command, sign_in
 
 pytestmark = pytest.mark.parametrize("baseline", ["0b8a28bf"], indirect=True)
 

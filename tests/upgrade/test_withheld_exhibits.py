@@ -5,9 +5,9 @@ import json
 
 import pytest
 
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
-from tests.upgrade.client import Browser
-from tests.upgrade.conftest import approve, issue_round
+from tests.support.client import Browser
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.upgrade.steps import approve, issue_round
 
 pytestmark = pytest.mark.parametrize("baseline", ["b9495e4d"], indirect=True)
 

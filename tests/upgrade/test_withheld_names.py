@@ -5,8 +5,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from tests.upgrade.client import CODE_PATTERN, Browser
-from tests.upgrade.conftest import approve, run_command, sign_in
+from tests.support.client import CODE_PATTERN, Browser
+from tests.upgrade.steps import approve, run_command, sign_in
 
 pytestmark = pytest.mark.parametrize("baseline", ["eaa2cad4"], indirect=True)
 

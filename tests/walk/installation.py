@@ -27,7 +27,7 @@ from portal.ops.backup.recovery import recover_in_place
 from portal.ops.backup.restored_disk import hold_if_interrupted
 from portal.ops.backup.running_mark import remove_mark, write_mark
 from portal.worker import make_worker
-from tests.support.db_snapshots import mark_as_migrated
+from tests.support.databases import stamp_revision
 from tests.walk.browser import Offer
 
 
@@ -106,7 +106,7 @@ def open_installation(folder: Path, empty_database: Path) -> Iterator[Installati
     url = f"sqlite:///{shutil.copyfile(empty_database, folder / 'rensho.db')}"
     settings = Settings(data_dir=folder, database_url=url, secret_key="s" * 40)
     app = create_app(settings)
-    mark_as_migrated(db.get_database())
+    stamp_revision(db.get_database())
     today = datetime.now(UTC).replace(hour=1, minute=0, second=0, microsecond=0)
     # Pages list rows in the order of their IDs, which would be random while the clock stands still.
     microseconds = itertools.count()

@@ -9,9 +9,9 @@ import pytest
 import time_machine
 
 from portal.letters.seal.signer import make_self_made_ca
-from tests.identity.sso.mock_provider import run_mock_provider
 from tests.support.microsoft import use_microsoft
 from tests.support.programs import require_program
+from tests.support.sso.mock_provider import run_mock_provider
 from tests.walk.case.options import CHOICES, CI_ROWS, IMPOSSIBLE, ROWS, SWITCHES
 from tests.walk.case.story import play
 from tests.walk.case.visits import Case

@@ -7,7 +7,7 @@ from portal.core.i18n.messages import msg
 from portal.web import responses
 from portal.web.forms import _clean_input
 from portal.web.parameters import validate_local_path
-from tests.identity.pages import Browser, small_app
+from tests.support.pages import Browser
 
 
 @pytest.mark.parametrize(
@@ -42,8 +42,7 @@ def test_control_characters_are_stripped_from_input():
 
 
 @pytest.fixture
-def app(database, tmp_path):
-    app = small_app(tmp_path / "data")
+def app_with_routes(app):
 
     def refuse() -> str:
         raise StaleDataError(msg("Read again."))
@@ -56,30 +55,30 @@ def app(database, tmp_path):
 
 
 @pytest.mark.variation
-def test_error_is_html_for_pages_and_problem_json_for_api(app):
-    page = app.test_client().get("/refuse")
+def test_error_is_html_for_pages_and_problem_json_for_api(app_with_routes):
+    page = app_with_routes.test_client().get("/refuse")
     assert page.status_code == 409
     assert "Read again." in page.text
-    problem = app.test_client().get("/api/refuse")
+    problem = app_with_routes.test_client().get("/api/refuse")
     assert problem.mimetype == "application/problem+json"
     assert problem.json["status"] == 409
     assert problem.json["title"] == "Read again."
     assert problem.headers["X-Request-Id"] == problem.json["request"]
 
 
-def test_route_without_access_declaration_returns_500(app):
-    assert app.test_client().get("/undeclared").status_code == 500
+def test_route_without_access_declaration_returns_500(app_with_routes):
+    assert app_with_routes.test_client().get("/undeclared").status_code == 500
 
 
 @pytest.mark.variation
-def test_post_without_csrf_token_shows_form_expired(app):
-    response = app.test_client().post("/sign-in", data={"email": "a", "password": "b"})
+def test_post_without_csrf_token_shows_form_expired(app_with_routes):
+    response = app_with_routes.test_client().post("/sign-in", data={"email": "a", "password": "b"})
     assert response.status_code == 400
     assert "This form has expired" in response.text
 
 
-def test_chosen_language_persists_and_unknown_language_is_ignored(app):
-    browser = Browser(app)
+def test_chosen_language_persists_and_unknown_language_is_ignored(app_with_routes):
+    browser = Browser(app_with_routes)
     browser.post("/language", language="ja", next="/verify")
     assert '<html lang="ja"' in browser.get("/verify")
     browser.post("/language", language="xx", next="/verify")

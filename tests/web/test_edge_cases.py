@@ -18,22 +18,20 @@ from portal.letters.verification import service as verification
 from portal.letters.views import letters as letter_views
 from portal.signoffs.forms.opening import RoundTermsForm
 from portal.web.parameters import get_int_parameter
-from tests.application.small_app import client_of, client_with_new_seat, submit
-from tests.correspondence.conftest import app_and_letter, make_scenario  # noqa: F401 - fixtures
-from tests.identity.pages import PageValidator
-from tests.identity.pages import small_app as plain_app
-from tests.ops.backup.conftest import stamp_head_revision
-from tests.signoffs.scenario import STRICT
+from tests.support.app import client_of, client_with_new_seat, create_test_app, submit
+from tests.support.databases import stamp_revision
+from tests.support.pages import PageValidator
+from tests.support.scenario import STRICT
 from tests.support.sessions import ensure_authenticator, restore_step_up
 from tests.support.tiers import PATIENCE
-from tests.works.sample_lists import make_works_scenario
+from tests.support.works.sample_lists import make_works_scenario
 
 HUGE = str(10**30)
 
 
 @pytest.fixture
 def minimal_app(database, tmp_path) -> Flask:
-    return plain_app(tmp_path / "data")
+    return create_test_app(tmp_path / "data")
 
 
 def test_busy_database_returns_503_page_with_retry_after(minimal_app, monkeypatch):
@@ -82,8 +80,8 @@ def test_local_portal_accepts_only_loopback_host_headers(minimal_app, host, stat
 
 @pytest.mark.variation
 def test_public_portal_accepts_only_its_host_except_for_health_check(database, tmp_path):
-    stamp_head_revision(database)
-    client = plain_app(tmp_path, base_url="https://portal.alliance.example").test_client()
+    stamp_revision(database)
+    client = create_test_app(tmp_path, base_url="https://portal.alliance.example").test_client()
     assert client.get("/sign-in", headers={"Host": "portal.alliance.example"}).status_code == 200
     assert client.get("/sign-in", headers={"Host": "localhost"}).status_code == 302
     assert (
@@ -209,7 +207,7 @@ def test_work_form_keeps_input_after_version_conflict(app):
 
 @pytest.mark.variation
 @STRICT
-def test_withdrawal_form_keeps_reason_when_step_up_is_required(app_and_letter):  # noqa: F811
+def test_withdrawal_form_keeps_reason_when_step_up_is_required(app_and_letter):
     app, issued = app_and_letter
     staff, issue_url = client_of(app, issued.scenario.staff), f"/issues/{issued.letter.id}"
     ensure_authenticator(issued.scenario.staff.person_id)

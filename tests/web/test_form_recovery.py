@@ -11,6 +11,7 @@ import time_machine
 from sqlalchemy import update
 
 from portal import db
+from portal.config.settings import ROOT
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.identity.models import SignInSession
@@ -19,9 +20,8 @@ from portal.members.registry.service import set_association
 from portal.members.seats import service as seats_service
 from portal.members.seats.service import end_seat, list_person_seats, seat_for_session
 from portal.web.form_recovery import SavedForm, capture_form
-from tests.conftest import ROOT
-from tests.identity.pages import Browser, PageValidator, small_app
-from tests.members.conftest import ASSOCIATION, PASSWORD, make_member
+from tests.support.members.factories import ASSOCIATION, PASSWORD, make_member
+from tests.support.pages import Browser, PageValidator
 from tests.support.sessions import next_code
 
 EMAIL = "aya@mizuki.example"
@@ -39,20 +39,19 @@ def add_seat(person, member, *roles):
 
 
 @pytest.fixture
-def app(database, tmp_path):
-    app = small_app(tmp_path)
+def association_app(app):
     run_as_system(set_association, **ASSOCIATION)
     return app
 
 
 @pytest.fixture
-def person(app):
+def person(association_app):
     return run_as_system(create_person, email=EMAIL, name="水城 彩", language="en", password=PASSWORD)
 
 
 @pytest.fixture
-def browser(app, person):
-    return Browser(app)
+def browser(association_app, person):
+    return Browser(association_app)
 
 
 def fields_of(text, action):
@@ -207,8 +206,8 @@ def test_form_posted_after_session_expiry_can_be_resent_after_sign_in(browser, p
         ("/sign-in/second", "recovery", False),
     ],
 )
-def test_code_fields_are_preserved_unless_they_are_credentials(app, path, name, is_kept):
-    with app.test_request_context(path, method="POST", data={name: "123456"}):
+def test_code_fields_are_preserved_unless_they_are_credentials(association_app, path, name, is_kept):
+    with association_app.test_request_context(path, method="POST", data={name: "123456"}):
         assert capture_form().fields == (((name, "123456"),) if is_kept else ())
 
 
@@ -223,8 +222,8 @@ def test_forged_saved_form_is_ignored_after_sign_in(browser, person):
 
 
 @pytest.mark.variation
-def test_unauthenticated_post_from_api_client_gets_problem_json(app):
-    client = app.test_client()
+def test_unauthenticated_post_from_api_client_gets_problem_json(association_app):
+    client = association_app.test_client()
     token = Browser.token(type("B", (), {"client": client})(), "/sign-in")
     response = client.post(
         "/members/new", data={"csrf_token": token}, headers={"Accept": "application/problem+json"}
@@ -252,22 +251,22 @@ def test_expired_csrf_token_page_shows_submitted_input(browser, person):
         ("/unknown", {"Origin": "http://localhost"}, 413),
     ],
 )
-def test_anonymous_form_is_limited_and_not_shown_again(app, path, headers, status):
-    client = app.test_client()
+def test_anonymous_form_is_limited_and_not_shown_again(association_app, path, headers, status):
+    client = association_app.test_client()
     for count in (1, 30_000):
         response = client.post(path, data={"name_en": "Kumo Toys " * count}, headers=headers)
         assert "Kumo Toys" not in response.text
     assert response.status_code == status
 
 
-def test_large_public_form_from_elsewhere_is_not_shown_again(app):
-    response = app.test_client().post("/sign-in", data={"email": "Kumo Toys " * 30_000})
+def test_large_public_form_from_elsewhere_is_not_shown_again(association_app):
+    response = association_app.test_client().post("/sign-in", data={"email": "Kumo Toys " * 30_000})
     assert (response.status_code, "Kumo Toys" in response.text) == (400, False)
 
 
 @pytest.mark.parametrize("has_file", [False, True])
 @pytest.mark.parametrize("has_cookie", [False, True])
-def test_long_form_survives_the_end_of_its_session(app, browser, person, has_cookie, has_file):
+def test_long_form_survives_the_end_of_its_session(association_app, browser, person, has_cookie, has_file):
     browser.sign_in(EMAIL, PASSWORD)
     data = {"csrf_token": browser.token("/account"), "name_en": "Kumo Toys " * 30_000}
     if has_file:
@@ -276,7 +275,7 @@ def test_long_form_survives_the_end_of_its_session(app, browser, person, has_coo
         if has_cookie:
             response = browser.client.post("/members/new", data=data)
         else:
-            response = app.test_client().post(
+            response = association_app.test_client().post(
                 "/members/new", data=data, headers={"Origin": "http://localhost"}
             )
     response.request.input_stream.close()  # The test client spools a large body to a file.
@@ -308,7 +307,7 @@ def test_language_switch_on_error_page_returns_to_safe_local_url(browser, person
     assert get_next_url(browser.client.get("/nothing?y=2")) == "/nothing?y=2"
 
 
-def test_digests_of_a_countersignature_are_not_listed_as_typed(app):
+def test_digests_of_a_countersignature_are_not_listed_as_typed(association_app):
     fields = (("entries", f"sha256:{'a' * 64} sha256:{'b' * 64}"), ("name", "Aya"))
-    with app.test_request_context():
+    with association_app.test_request_context():
         assert SavedForm("/", fields, has_files=False).filled_fields == (("", "Aya"),)

@@ -3,14 +3,7 @@
 import pytest
 from flask import request
 
-from tests.identity.pages import small_app
-
 pytestmark = pytest.mark.variation
-
-
-@pytest.fixture
-def app(database, tmp_path):
-    return small_app(tmp_path / "data")
 
 
 def test_head_request_is_handled_as_get_without_body(app):

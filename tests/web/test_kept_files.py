@@ -22,9 +22,8 @@ from portal.members.seats.service import add_seat, end_seat
 from portal.web import forms
 from portal.web.context import SecondFactorRequiredError, SignInRequiredError
 from portal.web.form_recovery import load_saved_form
-from tests.application.small_app import client_for, submit
-from tests.identity.pages import small_app
-from tests.members.conftest import ASSOCIATION, PASSWORD, make_member
+from tests.support.app import client_for, submit
+from tests.support.members.factories import ASSOCIATION, PASSWORD, make_member
 
 PATH = "/association/letterhead"
 
@@ -40,20 +39,19 @@ def add_administrator(email):
 
 
 @pytest.fixture
-def app(sqlite_database, tmp_path):
-    app = small_app(tmp_path)
+def association_app(app, sqlite_database):
     run_as_system(set_association, **ASSOCIATION)
     return app
 
 
 @pytest.fixture
-def user(app):
+def user(association_app):
     return add_administrator("aya@guild.example")
 
 
 @pytest.fixture
-def client(app, user):
-    return client_for(app, *user)
+def client(association_app, user):
+    return client_for(association_app, *user)
 
 
 @pytest.fixture
@@ -114,10 +112,10 @@ def test_file_survives_an_error_or_question_from_the_use_case(client, saved, err
 
 @pytest.mark.variation
 @pytest.mark.parametrize("error", [SignInRequiredError(), SecondFactorRequiredError()])
-def test_file_survives_a_step_up_page(app, client, saved, error):
+def test_file_survives_a_step_up_page(association_app, client, saved, error):
     page = submit_interrupted(client, error).text
     assert "Your files were not saved" not in page
-    with app.app_context():
+    with association_app.app_context():
         form = load_saved_form(lxml.html.fromstring(page).xpath("//input[@name='kept']/@value")[0])
     submit(client, PATH, **dict(form.fields))
     assert saved == [{"logo": b"first"}]
@@ -142,13 +140,15 @@ def test_file_that_its_own_field_rejected_is_not_kept(client):
         (["scan.pdf", "scan.pdf"], "scan.pdf is empty.", ["scan.pdf", "scan.pdf"]),
     ],
 )
-def test_error_that_names_one_of_several_files_keeps_the_others(app, monkeypatch, names, error, kept):
+def test_error_that_names_one_of_several_files_keeps_the_others(
+    association_app, monkeypatch, names, error, kept
+):
     class FilesForm(forms.Form):
         files = MultipleFileField()
 
     monkeypatch.setattr(forms, "keep_files", lambda _, uploads: [upload.filename for upload in uploads])
     data = {"files": [(io.BytesIO(b"x"), name) for name in names]}
-    with app.test_request_context(method="POST", data=data):
+    with association_app.test_request_context(method="POST", data=data):
         g.lost_files = {"files": "lost a.pdf"}
         form = FilesForm(meta={"csrf": False})
         form.files.errors = [error]
@@ -168,9 +168,9 @@ def test_new_file_does_not_displace_a_kept_file_of_the_same_name(client, monkeyp
     assert received == [{"logo": b"second"}, 2]
 
 
-def test_kept_file_is_not_given_to_another_session(app, user, client, saved):
+def test_kept_file_is_not_given_to_another_session(association_app, user, client, saved):
     tokens = read_tokens(submit_invalid(client))
-    response = submit(client_for(app, *user), PATH, kept_files=tokens)
+    response = submit(client_for(association_app, *user), PATH, kept_files=tokens)
     assert "ロゴ.png is no longer available" in response.text
     assert saved == []
 
@@ -183,8 +183,8 @@ def test_kept_file_is_not_given_to_another_form(client):
 
 
 @pytest.mark.variation
-def test_expired_file_is_deleted_and_asked_for_again(app, client, saved):
-    tokens, store = read_tokens(submit_invalid(client)), app.extensions["rensho-passing"]
+def test_expired_file_is_deleted_and_asked_for_again(association_app, client, saved):
+    tokens, store = read_tokens(submit_invalid(client)), association_app.extensions["rensho-passing"]
     PendingUploadStore(store).sweep(system_actor(datetime.now(UTC) + timedelta(hours=25)))
     assert list(store.backend.names()) == []
     assert "is no longer available" in submit(client, PATH, kept_files=tokens).text
@@ -192,11 +192,11 @@ def test_expired_file_is_deleted_and_asked_for_again(app, client, saved):
 
 
 @pytest.mark.variation
-def test_erasure_deletes_kept_files(app, user, client):
+def test_erasure_deletes_kept_files(association_app, user, client):
     submit_invalid(client)
-    store, path = app.extensions["rensho-passing"], f"/people/{user[0]}/erase"
+    store, path = association_app.extensions["rensho-passing"], f"/people/{user[0]}/erase"
     assert list(store.backend.names())
-    colleague = client_for(app, *add_administrator("ren@guild.example"))
+    colleague = client_for(association_app, *add_administrator("ren@guild.example"))
     run_as_system(end_seat, seat_id=user[1])
     (shown,) = lxml.html.fromstring(colleague.get(path).text).xpath("//input[@name='shown']/@value")
     assert submit(colleague, path, shown=shown).status_code == 303
@@ -213,7 +213,7 @@ def test_page_asks_again_if_the_file_cannot_be_kept(client, monkeypatch):
 
 
 @pytest.mark.variation
-def test_kept_files_count_towards_the_size_limit(app, client, saved):
+def test_kept_files_count_towards_the_size_limit(association_app, client, saved):
     tokens = read_tokens(submit(client, PATH, paper="papyrus", logo=(io.BytesIO(b"x" * 9_000), "logo.png")))
-    app.config["MAX_CONTENT_LENGTH"] = 9_000
+    association_app.config["MAX_CONTENT_LENGTH"] = 9_000
     assert submit(client, PATH, kept_files=tokens).status_code == 413

@@ -5,14 +5,9 @@ import logging
 
 import pytest
 
-from tests.identity.pages import Browser, small_app
+from tests.support.pages import Browser
 
 LOGGER = "portal.security"
-
-
-@pytest.fixture
-def app(database, tmp_path):
-    return small_app(tmp_path / "data")
 
 
 def get_log_records(caplog):

@@ -12,19 +12,17 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.config.settings import ROOT
 from portal.core.errors import DatabaseBusyError
 from portal.web.access import PUBLIC, get_endpoint_access
 from portal.web.submissions import guard, service
 from portal.web.submissions.models import FormSubmission
-from tests.application.small_app import client_with_new_seat
-from tests.conftest import ROOT
+from tests.support.app import client_with_new_seat
 from tests.support.association import create_association
-from tests.support.scenarios.evidence_files import scenario
 from tests.support.tiers import PATIENCE
 
 pytestmark = pytest.mark.both_databases
 
-__all__ = ["scenario"]
 
 NEW = "/letters/new"
 CAMPAIGN = {"start": "template", "addressee": "Other Labs"}
@@ -49,9 +47,9 @@ WITHOUT_REDIRECT = {
 
 
 @pytest.fixture
-def client(app, scenario):
+def client(app, works_scenario):
     create_association()
-    return client_with_new_seat(app, scenario.staff)
+    return client_with_new_seat(app, works_scenario.staff)
 
 
 def open_form(client, path=NEW, **fields):
@@ -64,54 +62,54 @@ def count(scenario, table):
 
 
 @pytest.mark.variation
-def test_repeated_form_creates_nothing_and_leads_to_the_same_page(client, scenario):
-    form, before = open_form(client, **CAMPAIGN), count(scenario, "campaign")
+def test_repeated_form_creates_nothing_and_leads_to_the_same_page(client, works_scenario):
+    form, before = open_form(client, **CAMPAIGN), count(works_scenario, "campaign")
     first, second = client.post(NEW, data=form), client.post(NEW, data=form)
-    assert count(scenario, "campaign") == before + 1
+    assert count(works_scenario, "campaign") == before + 1
     assert (second.status_code, second.location) == (303, first.location)
     assert "already been submitted" in client.get(second.location, follow_redirects=True).text
 
 
-def test_concurrent_submissions_of_one_form_create_one_campaign(client, scenario, monkeypatch):
-    form, before = open_form(client, **CAMPAIGN), count(scenario, "campaign")
+def test_concurrent_submissions_of_one_form_create_one_campaign(client, works_scenario, monkeypatch):
+    form, before = open_form(client, **CAMPAIGN), count(works_scenario, "campaign")
     barrier, guard_use_cases = Barrier(2, timeout=PATIENCE), db.guard_use_cases
     # Both requests get past the early check, so only the transaction can tell them apart.
     monkeypatch.setattr(db, "guard_use_cases", lambda claim: (barrier.wait(), guard_use_cases(claim))[1])
     monkeypatch.setattr(guard, "_WAIT_SECONDS", PATIENCE)
     with ThreadPoolExecutor(2) as pool:
         first, second = pool.map(lambda _: client.post(NEW, data=form), range(2))
-    assert count(scenario, "campaign") == before + 1
+    assert count(works_scenario, "campaign") == before + 1
     assert (first.status_code, first.location) == (303, second.location)
 
 
 @pytest.mark.variation
-def test_changed_input_or_new_or_missing_form_id_is_not_a_duplicate(client, scenario):
-    form, before = open_form(client, **CAMPAIGN), count(scenario, "campaign")
+def test_changed_input_or_new_or_missing_form_id_is_not_a_duplicate(client, works_scenario):
+    form, before = open_form(client, **CAMPAIGN), count(works_scenario, "campaign")
     without_id = {name: value for name, value in form.items() if name != "form_id"}
     for data in (form, {**form, "addressee": "Third"}, open_form(client, **CAMPAIGN), without_id, without_id):
         client.post(NEW, data=data)
-    assert count(scenario, "campaign") == before + 5
+    assert count(works_scenario, "campaign") == before + 5
 
 
 @pytest.mark.variation
-def test_repeated_upload_is_detected_by_file_content(client, scenario):
-    path = f"/campaigns/{scenario.campaign_id}/exhibits/new"
+def test_repeated_upload_is_detected_by_file_content(client, works_scenario):
+    path = f"/campaigns/{works_scenario.campaign_id}/exhibits/new"
     form = open_form(client, path, title_en="A clip", captured_at="2020-01-01T09:00")
     for content in (b"one", b"two", b"two"):
         assert client.post(path, data={**form, "file": (io.BytesIO(content), "a.mp4")}).status_code == 303
-    assert (count(scenario, "exhibit"), count(scenario, "form_submission")) == (2, 2)
+    assert (count(works_scenario, "exhibit"), count(works_scenario, "form_submission")) == (2, 2)
 
 
-def test_form_can_be_resubmitted_after_use_case_fails(client, scenario, monkeypatch):
+def test_form_can_be_resubmitted_after_use_case_fails(client, works_scenario, monkeypatch):
     def fail(*_args, **_kwargs):
         raise DatabaseBusyError
 
-    form, before = open_form(client, **CAMPAIGN), count(scenario, "campaign")
+    form, before = open_form(client, **CAMPAIGN), count(works_scenario, "campaign")
     with monkeypatch.context() as patch:
         patch.setattr(campaigns, "create_campaign", fail)
         assert client.post(NEW, data=form).status_code == 503
     client.post(NEW, data=form)
-    assert count(scenario, "campaign") == before + 1
+    assert count(works_scenario, "campaign") == before + 1
 
 
 def test_form_without_a_result_page_can_be_repeated(client):
@@ -119,32 +117,32 @@ def test_form_without_a_result_page_can_be_repeated(client):
     assert [client.post("/calendar", data=form).status_code for _ in range(2)] == [200, 200]
 
 
-def test_repeated_api_token_form_creates_one_token(client, scenario):
+def test_repeated_api_token_form_creates_one_token(client, works_scenario):
     form = open_form(client, "/api/tokens", name="Robot", days="30", scopes="letters:read")
     assert client.post("/api/tokens", data=form).status_code == 200
     assert client.post("/api/tokens", data=form).location == "/api/tokens"
-    assert count(scenario, "api_token") == 1
+    assert count(works_scenario, "api_token") == 1
 
 
-def test_repetition_creates_nothing_if_the_result_page_was_not_stored(client, scenario, monkeypatch):
+def test_repetition_creates_nothing_if_the_result_page_was_not_stored(client, works_scenario, monkeypatch):
     def fail(*_args):
         raise DatabaseBusyError
 
     monkeypatch.setattr(service.Submission, "finish", fail)
     monkeypatch.setattr(guard, "_WAIT_SECONDS", 0)
-    form, before = open_form(client, **CAMPAIGN), count(scenario, "campaign")
+    form, before = open_form(client, **CAMPAIGN), count(works_scenario, "campaign")
     assert [client.post(NEW, data=form).status_code for _ in range(2)] == [303, 409]
-    assert count(scenario, "campaign") == before + 1
+    assert count(works_scenario, "campaign") == before + 1
 
 
 @pytest.mark.variation
-def test_expired_submissions_are_deleted(client, scenario):
+def test_expired_submissions_are_deleted(client, works_scenario):
     client.post(NEW, data=open_form(client, **CAMPAIGN))
-    rows_per_form = count(scenario, "form_submission")
+    rows_per_form = count(works_scenario, "form_submission")
     expire = sa.update(FormSubmission).values(at=datetime.now(UTC) - service.RETENTION)
-    db.run(lambda s, _a: s.execute(expire), scenario.staff)
+    db.run(lambda s, _a: s.execute(expire), works_scenario.staff)
     client.post(NEW, data=open_form(client, **CAMPAIGN))
-    assert count(scenario, "form_submission") == rows_per_form > 0
+    assert count(works_scenario, "form_submission") == rows_per_form > 0
 
 
 def test_every_creating_form_has_duplicate_submission_guard(app):

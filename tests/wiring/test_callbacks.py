@@ -7,8 +7,7 @@ from portal.letters.preflight.mandates import list_mandating_members
 from portal.letters.register.readers import is_delivered
 from portal.members.seats.service import revoke_user_requests
 from portal.signoffs.rounds.preflight import check_planned_letter
-from tests.application.small_app import small_app
-from tests.letters.world import copy_app_keys
+from tests.support.app import create_test_app
 
 CALLBACKS = (
     check_planned_letter,
@@ -30,6 +29,5 @@ def test_unset_callback_raises(callback, monkeypatch):
 def test_application_installs_every_callback(sqlite_database, tmp_path, monkeypatch):
     for callback in CALLBACKS:
         monkeypatch.setattr(callback, "function", None)
-    copy_app_keys(tmp_path)
-    with small_app(tmp_path, sqlite_database):
-        assert [callback.name for callback in CALLBACKS if callback.function is None] == []
+    create_test_app(tmp_path)
+    assert [callback.name for callback in CALLBACKS if callback.function is None] == []

@@ -28,7 +28,7 @@ from portal.works.lists import uploads
 from portal.works.lists.service import get_draft_page
 from portal.works.search import service as search
 from portal.works.submissions.service import submit_list
-from tests.works.sample_lists import WorksScenario, make_works_scenario
+from tests.support.works.sample_lists import WorksScenario, make_works_scenario
 
 ROWS = 100_000
 HEADINGS = ("自社コード", "題名", "ヨミ", "英語題名", "種別", "初公表", "ISBN", "地域", "共同権利者", "URL")

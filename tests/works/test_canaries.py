@@ -45,13 +45,14 @@ from portal.works.formats.spreadsheet import read_works_file
 from portal.works.lists.uploads import confirm_upload, save_upload
 from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.review import return_submission, save_work_remark
-from tests.application.html_checks import ValidatingClient, page, text_of
-from tests.application.rows import insert
-from tests.application.small_app import client_with_new_seat, small_app
 from tests.journeys.setup_steps import create_officer, load_brief_without_exhibits
-from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.app import client_with_new_seat, create_test_app
 from tests.support.application.public_log import served
-from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
+from tests.support.databases import use_sqlite_copy
+from tests.support.html_checks import ValidatingClient, page, text_of
+from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.rows import insert
+from tests.support.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 from tools.access_docs import BY_TOKEN
 
 SUBMITTED = frozenset(
@@ -106,7 +107,9 @@ class CanarySite:
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory, sqlite_template: Path) -> Iterator[CanarySite]:
-    with small_app(tmp_path_factory.mktemp("canaries"), sqlite_template) as app:
+    folder = tmp_path_factory.mktemp("canaries")
+    with use_sqlite_copy(sqlite_template, folder):
+        app = create_test_app(folder)
         scenario = make_works_scenario()
         scenario = replace(
             scenario, **{name: replace(getattr(scenario, name), at=datetime.now(UTC)) for name in ("one", "other")},

@@ -18,9 +18,9 @@ from portal.works import exports
 from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import CoOwner, OtherTitle, WorkKind, WorkRow
 from portal.works.formats import tdmrep
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_with_new_seat, submit
-from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
+from tests.support.app import client_with_new_seat, submit
+from tests.support.html_checks import page, text_of
+from tests.support.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 
 HOLDER = tdmrep.TdmRightsHolder("株式会社霧灯", "rights@mist.example")
 FOLDER = WorkRow("塩の道", kind=WorkKind.film, url="https://mist.example/salt/", reserved=True)

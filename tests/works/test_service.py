@@ -41,15 +41,9 @@ from portal.works.submissions.service import (
     rows_digest,
     submit_list,
 )
-from tests.application.rows import insert
-from tests.conftest import make_actor
-from tests.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works_scenario
-
-
-@pytest.fixture
-def scenario(database) -> WorksScenario:
-    return make_works_scenario()
-
+from tests.support.actors import make_actor
+from tests.support.rows import insert
+from tests.support.works.sample_lists import AT, MIST, ROCKET, WorksScenario
 
 CSV = b"Title,Kind,Rights from\nMist,tv,2014\nRocket,tv,20x1\nSalt,film,2013\n"
 
@@ -75,10 +69,10 @@ def log_kinds(session, _actor):
 
 
 @pytest.mark.variation
-def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(scenario):
-    assert scenario.list(scenario.one) == ListView(
-        campaign_id=scenario.campaign_id,
-        member_id=scenario.one.member_id,
+def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(works_scenario):
+    assert works_scenario.list(works_scenario.one) == ListView(
+        campaign_id=works_scenario.campaign_id,
+        member_id=works_scenario.one.member_id,
         state=ListState.draft,
         version=0,
         count=0,
@@ -90,10 +84,10 @@ def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(scenario)
         undoable=False,
         to_mend=0,
     )
-    saved = upload(scenario, scenario.one)
+    saved = upload(works_scenario, works_scenario.one)
     assert (saved.rows, saved.left_out) == (2, 1)
-    assert scenario.list(scenario.one).count == 0
-    preview = db.read(get_upload_preview, scenario.one, **scenario.scope(scenario.one))
+    assert works_scenario.list(works_scenario.one).count == 0
+    preview = db.read(get_upload_preview, works_scenario.one, **works_scenario.scope(works_scenario.one))
     assert [row.title for row in preview.sample] == ["Mist", "Salt"]
     assert [(p.line, p.column) for p in preview.problems] == [(3, "Rights from")]
     assert "20x1" in preview.problems[0].message.render("en")
@@ -102,48 +96,69 @@ def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(scenario)
         ("Kind", "kind"),
         ("Rights from", "since"),
     )
-    assert db.run(confirm_upload, scenario.one, **scenario.scope(scenario.one), upload_id=saved.id) == 2
-    view = scenario.list(scenario.one)
+    assert (
+        db.run(
+            confirm_upload, works_scenario.one, **works_scenario.scope(works_scenario.one), upload_id=saved.id
+        )
+        == 2
+    )
+    view = works_scenario.list(works_scenario.one)
     assert (view.count, view.version, view.upload) == (2, 1, None)
-    assert draft_titles(scenario, scenario.one) == [(1, "Mist"), (3, "Salt")]
+    assert draft_titles(works_scenario, works_scenario.one) == [(1, "Mist"), (3, "Salt")]
     with pytest.raises(NotFound):
-        db.run(confirm_upload, scenario.one, **scenario.scope(scenario.one), upload_id=saved.id)
+        db.run(
+            confirm_upload, works_scenario.one, **works_scenario.scope(works_scenario.one), upload_id=saved.id
+        )
 
 
-def test_confirming_upload_replaced_by_newer_file_is_rejected(scenario):
-    saved = upload(scenario, scenario.one)
-    upload(scenario, scenario.one, b"Title\nOther\n")
+def test_confirming_upload_replaced_by_newer_file_is_rejected(works_scenario):
+    saved = upload(works_scenario, works_scenario.one)
+    upload(works_scenario, works_scenario.one, b"Title\nOther\n")
     with pytest.raises(StaleDataError):
-        db.run(confirm_upload, scenario.one, **scenario.scope(scenario.one), upload_id=saved.id)
-    assert scenario.list(scenario.one).count == 0
-    db.run(discard_upload, scenario.one, **scenario.scope(scenario.one))
-    assert scenario.list(scenario.one).upload is None
+        db.run(
+            confirm_upload, works_scenario.one, **works_scenario.scope(works_scenario.one), upload_id=saved.id
+        )
+    assert works_scenario.list(works_scenario.one).count == 0
+    db.run(discard_upload, works_scenario.one, **works_scenario.scope(works_scenario.one))
+    assert works_scenario.list(works_scenario.one).upload is None
 
 
-def test_rows_can_be_appended_to_or_replace_the_draft(scenario):
-    scenario.fill(scenario.one, MIST)
-    upload_id = upload(scenario, scenario.one).id
-    db.run(confirm_upload, scenario.one, **scenario.scope(scenario.one), upload_id=upload_id, add=True)
+def test_rows_can_be_appended_to_or_replace_the_draft(works_scenario):
+    works_scenario.fill(works_scenario.one, MIST)
+    upload_id = upload(works_scenario, works_scenario.one).id
+    db.run(
+        confirm_upload,
+        works_scenario.one,
+        **works_scenario.scope(works_scenario.one),
+        upload_id=upload_id,
+        add=True,
+    )
     # Number 3 is reserved for the file's invalid row.
-    assert draft_titles(scenario, scenario.one) == [(1, "霧の灯台守"), (2, "Mist"), (4, "Salt")]
-    scenario.fill(scenario.one, ROCKET)
-    assert draft_titles(scenario, scenario.one) == [(1, "潮騒ロケット")]
+    assert draft_titles(works_scenario, works_scenario.one) == [(1, "霧の灯台守"), (2, "Mist"), (4, "Salt")]
+    works_scenario.fill(works_scenario.one, ROCKET)
+    assert draft_titles(works_scenario, works_scenario.one) == [(1, "潮騒ロケット")]
 
 
-def test_preview_reports_line_numbers_of_repeated_works(scenario):
-    upload(scenario, scenario.one, "題名,年\nあ,2001\nい,\nア,2001\n".encode())
-    assert db.read(get_upload_preview, scenario.one, **scenario.scope(scenario.one)).repeated == ((2, 4),)
+def test_preview_reports_line_numbers_of_repeated_works(works_scenario):
+    upload(works_scenario, works_scenario.one, "題名,年\nあ,2001\nい,\nア,2001\n".encode())
+    assert db.read(
+        get_upload_preview, works_scenario.one, **works_scenario.scope(works_scenario.one)
+    ).repeated == ((2, 4),)
 
 
-def test_ownership_notice_needs_an_owner_other_than_the_member(scenario):
-    name, *_others = db.fetch(load_member, scenario.one.member_id).names.values()
+def test_ownership_notice_needs_an_owner_other_than_the_member(works_scenario):
+    name, *_others = db.fetch(load_member, works_scenario.one.member_id).names.values()
     for owner, codes in ((name.upper(), []), ("Gull Ltd", ["ownership"])):
-        upload(scenario, scenario.one, f'Title,Owner\nFog,"{name}"\nDew,"{owner}"\nIce,\n'.encode())
-        report = db.read(get_upload_preview, scenario.one, **scenario.scope(scenario.one)).report
+        upload(
+            works_scenario, works_scenario.one, f'Title,Owner\nFog,"{name}"\nDew,"{owner}"\nIce,\n'.encode()
+        )
+        report = db.read(
+            get_upload_preview, works_scenario.one, **works_scenario.scope(works_scenario.one)
+        ).report
         assert [notice.code for notice in report.notices] == codes
 
 
-def test_work_fields_round_trip_through_draft_and_submission(scenario):
+def test_work_fields_round_trip_through_draft_and_submission(works_scenario):
     row = WorkRow(
         "𠮷田の=夜",
         title_ja="霧",
@@ -158,24 +173,29 @@ def test_work_fields_round_trip_through_draft_and_submission(scenario):
         code="x-1",
         consent=WorkListing.withheld,
     )
-    scenario.fill(scenario.one, row, MIST)
-    assert tuple(db.read(get_draft_works, scenario.one, **scenario.scope(scenario.one))) == (row, MIST)
-    submission = scenario.submit(scenario.one, "addressee")
-    stored = db.read(lambda s, _a: load_submission_rows(s, submission.id), scenario.one)
+    works_scenario.fill(works_scenario.one, row, MIST)
+    assert tuple(
+        db.read(get_draft_works, works_scenario.one, **works_scenario.scope(works_scenario.one))
+    ) == (row, MIST)
+    submission = works_scenario.submit(works_scenario.one, "addressee")
+    stored = db.read(lambda s, _a: load_submission_rows(s, submission.id), works_scenario.one)
     assert tuple(stored) == (row, replace(MIST, consent=WorkListing.addressee))
     assert submission.digest == rows_digest(stored)
 
 
 @pytest.mark.variation
-def test_rows_are_searched_in_any_script_and_paged(scenario):
-    scenario.fill(
-        scenario.one,
+def test_rows_are_searched_in_any_script_and_paged(works_scenario):
+    works_scenario.fill(
+        works_scenario.one,
         *(WorkRow(f"Work {n}", reading="キリ") for n in range(1, 121)),
         WorkRow("ＡＢＣ 100%_", code="Q-7"),
     )
-    page = db.read(get_draft_page, scenario.one, **scenario.scope(scenario.one), page=3)
+    page = db.read(get_draft_page, works_scenario.one, **works_scenario.scope(works_scenario.one), page=3)
     assert (page.page, page.pages, page.found, page.rows[0].number) == (3, 3, 121, 101)
-    assert db.read(get_draft_page, scenario.one, **scenario.scope(scenario.one), page=99).page == 3
+    assert (
+        db.read(get_draft_page, works_scenario.one, **works_scenario.scope(works_scenario.one), page=99).page
+        == 3
+    )
     for search, expected in (
         ("abc", 1),
         ("ｷﾘ", 120),
@@ -190,42 +210,45 @@ def test_rows_are_searched_in_any_script_and_paged(scenario):
         ("nothing", 0),
     ):
         assert (
-            db.read(get_draft_page, scenario.one, **scenario.scope(scenario.one), search=search).found
+            db.read(
+                get_draft_page, works_scenario.one, **works_scenario.scope(works_scenario.one), search=search
+            ).found
             == expected
         ), search
 
 
 @pytest.mark.variation
-def test_single_rows_are_changed_added_and_deleted(scenario):
-    scenario.fill(scenario.one, MIST, ROCKET)
-    scope = scenario.scope(scenario.one)
+def test_single_rows_are_changed_added_and_deleted(works_scenario):
+    works_scenario.fill(works_scenario.one, MIST, ROCKET)
+    scope = works_scenario.scope(works_scenario.one)
     cells = {WorkField.title_main: "霧", WorkField.kind: "映画", WorkField.published: "平成26年"}
-    assert db.run(save_row, scenario.one, **scope, cells=cells, number=1, expected_version=1) == 1
-    assert db.read(get_row, scenario.one, **scope, number=1).row == WorkRow(
+    assert db.run(save_row, works_scenario.one, **scope, cells=cells, number=1, expected_version=1) == 1
+    assert db.read(get_row, works_scenario.one, **scope, number=1).row == WorkRow(
         "霧", kind=WorkKind.film, published="2014"
     )
     assert (
-        db.run(save_row, scenario.one, **scope, cells={WorkField.title_main: "New"}, expected_version=2) == 3
+        db.run(save_row, works_scenario.one, **scope, cells={WorkField.title_main: "New"}, expected_version=2)
+        == 3
     )
-    db.run(delete_row, scenario.one, **scope, number=2, expected_version=3)
-    assert draft_titles(scenario, scenario.one) == [(1, "霧"), (3, "New")]
+    db.run(delete_row, works_scenario.one, **scope, number=2, expected_version=3)
+    assert draft_titles(works_scenario, works_scenario.one) == [(1, "霧"), (3, "New")]
     with pytest.raises(StaleDataError):
-        db.run(save_row, scenario.one, **scope, cells=cells, number=1, expected_version=3)
+        db.run(save_row, works_scenario.one, **scope, cells=cells, number=1, expected_version=3)
     with pytest.raises(NotFound):
-        db.run(save_row, scenario.one, **scope, cells=cells, number=2, expected_version=4)
+        db.run(save_row, works_scenario.one, **scope, cells=cells, number=2, expected_version=4)
     with pytest.raises(ValidationError) as error:
         db.run(
             save_row,
-            scenario.one,
+            works_scenario.one,
             **scope,
             cells={WorkField.title_main: "", WorkField.isbn: "1"},
             number=1,
             expected_version=4,
         )
     assert {p.where for p in error.value.problems} == {"title", "isbn"}
-    submission = scenario.submit(scenario.one)
+    submission = works_scenario.submit(works_scenario.one)
     assert [
-        row.title for row in db.read(lambda s, _a: load_submission_rows(s, submission.id), scenario.one)
+        row.title for row in db.read(lambda s, _a: load_submission_rows(s, submission.id), works_scenario.one)
     ] == [
         "霧",
         "New",
@@ -235,51 +258,53 @@ def test_single_rows_are_changed_added_and_deleted(scenario):
 # --- submitting -----------------------------------------------------------------------------------
 
 
-def test_list_can_be_submitted_returned_resubmitted_and_accepted(scenario):
-    first = scenario.submit_works(scenario.one, MIST)
-    scope = scenario.scope(scenario.one)
+def test_list_can_be_submitted_returned_resubmitted_and_accepted(works_scenario):
+    first = works_scenario.submit_works(works_scenario.one, MIST)
+    scope = works_scenario.scope(works_scenario.one)
     assert (first.number, first.count, first.state) == (1, 1, ListState.submitted)
     for change in (
-        lambda: scenario.fill(scenario.one, ROCKET),
-        lambda: upload(scenario, scenario.one),
-        lambda: scenario.submit(scenario.one),
+        lambda: works_scenario.fill(works_scenario.one, ROCKET),
+        lambda: upload(works_scenario, works_scenario.one),
+        lambda: works_scenario.submit(works_scenario.one),
     ):
         with pytest.raises(Conflict):
             change()
     with pytest.raises(ValidationError):
-        db.run(return_submission, scenario.staff, **scope, submission_id=first.id, reason=" ")
+        db.run(return_submission, works_scenario.staff, **scope, submission_id=first.id, reason=" ")
     returned = db.run(
         return_submission,
-        scenario.staff,
+        works_scenario.staff,
         **scope,
         submission_id=first.id,
         reason="The year is missing.",
     )
     assert returned.state is ListState.returned
-    assert (scenario.list(scenario.one).reason, scenario.list(scenario.one).open) == (
+    assert (works_scenario.list(works_scenario.one).reason, works_scenario.list(works_scenario.one).open) == (
         "The year is missing.",
         True,
     )
-    scenario.fill(scenario.one, MIST, ROCKET)
-    assert scenario.list(scenario.one).state is ListState.draft
+    works_scenario.fill(works_scenario.one, MIST, ROCKET)
+    assert works_scenario.list(works_scenario.one).state is ListState.draft
     latest = db.read(
-        lambda s, _a: get_latest_submission(s, scenario.campaign_id, scenario.one.member_id),
-        scenario.staff,
+        lambda s, _a: get_latest_submission(s, works_scenario.campaign_id, works_scenario.one.member_id),
+        works_scenario.staff,
     )
     assert (latest.id, latest.state) == (first.id, ListState.returned)  # until the next one
-    second = scenario.submit(scenario.one)
-    assert (second.number, second.count, scenario.list(scenario.one).reason) == (2, 2, None)
+    second = works_scenario.submit(works_scenario.one)
+    assert (second.number, second.count, works_scenario.list(works_scenario.one).reason) == (2, 2, None)
     with pytest.raises(StaleDataError):
-        db.run(accept_submission, scenario.staff, **scope, submission_id=first.id)
+        db.run(accept_submission, works_scenario.staff, **scope, submission_id=first.id)
     assert (
-        db.run(accept_submission, scenario.staff, **scope, submission_id=second.id).state
+        db.run(accept_submission, works_scenario.staff, **scope, submission_id=second.id).state
         is ListState.accepted
     )
     with pytest.raises(Conflict):
-        db.run(accept_submission, scenario.staff, **scope, submission_id=second.id)
-    assert [item.number for item in db.read(list_submission_history, scenario.one, **scope)] == [2, 1]
-    assert db.read(lambda s, _a: load_submission_rows(s, first.id), scenario.staff)[0].title == MIST.title
-    assert db.read(log_kinds, scenario.staff) == [
+        db.run(accept_submission, works_scenario.staff, **scope, submission_id=second.id)
+    assert [item.number for item in db.read(list_submission_history, works_scenario.one, **scope)] == [2, 1]
+    assert (
+        db.read(lambda s, _a: load_submission_rows(s, first.id), works_scenario.staff)[0].title == MIST.title
+    )
+    assert db.read(log_kinds, works_scenario.staff) == [
         "works:list:filled",
         "works:list:submitted",
         "works:list:returned",
@@ -290,78 +315,84 @@ def test_list_can_be_submitted_returned_resubmitted_and_accepted(scenario):
 
 
 @pytest.mark.variation
-def test_returning_list_emails_only_users_who_can_edit_it(scenario, tmp_path):
-    submission = scenario.submit_works(scenario.one, MIST)
+def test_returning_list_emails_only_users_who_can_edit_it(works_scenario, tmp_path):
+    submission = works_scenario.submit_works(works_scenario.one, MIST)
 
     def add_seats(session, _actor):
         for actor, roles in (
-            (scenario.one, ["contributor"]),
-            (scenario.asked, ["viewer"]),
-            (scenario.other, ["contributor"]),
+            (works_scenario.one, ["contributor"]),
+            (works_scenario.asked, ["viewer"]),
+            (works_scenario.other, ["contributor"]),
         ):
-            member = scenario.one.member_id if actor is not scenario.other else actor.member_id
+            member = works_scenario.one.member_id if actor is not works_scenario.other else actor.member_id
             insert(session, "seat", person_id=actor.person_id, member_id=member, roles=roles, title={})
 
-    db.run(add_seats, scenario.staff)
+    db.run(add_seats, works_scenario.staff)
     db.run(
         return_submission,
-        scenario.staff,
-        **scenario.scope(scenario.one),
+        works_scenario.staff,
+        **works_scenario.scope(works_scenario.one),
         submission_id=submission.id,
         reason="The year?",
     )
     query = sa.text("SELECT recipient, template FROM message")
     email_query = sa.text("SELECT email FROM person WHERE id = :p")
-    expected = db.read(lambda s, _a: s.scalar(email_query, {"p": scenario.one.person_id}), scenario.staff)
-    assert db.read(lambda s, _a: s.execute(query).all(), scenario.staff) == [(expected, "works/returned")]
+    expected = db.read(
+        lambda s, _a: s.scalar(email_query, {"p": works_scenario.one.person_id}), works_scenario.staff
+    )
+    assert db.read(lambda s, _a: s.execute(query).all(), works_scenario.staff) == [
+        (expected, "works/returned")
+    ]
 
 
 @pytest.mark.variation
-def test_a_returned_list_may_be_submitted_unchanged(scenario):
-    first = scenario.submit_works(scenario.one, MIST)
+def test_a_returned_list_may_be_submitted_unchanged(works_scenario):
+    first = works_scenario.submit_works(works_scenario.one, MIST)
     db.run(
         return_submission,
-        scenario.staff,
-        **scenario.scope(scenario.one),
+        works_scenario.staff,
+        **works_scenario.scope(works_scenario.one),
         submission_id=first.id,
         reason="Why?",
     )
-    assert scenario.submit(scenario.one).digest == first.digest
+    assert works_scenario.submit(works_scenario.one).digest == first.digest
 
 
-def test_submission_requires_current_version_and_matches_previewed_digest(scenario):
-    scenario.fill(scenario.one, MIST)
-    digests, count = db.read(preview_submission_digests, scenario.one, **scenario.scope(scenario.one))
-    version = scenario.list(scenario.one).version
-    scenario.fill(scenario.one, ROCKET)
+def test_submission_requires_current_version_and_matches_previewed_digest(works_scenario):
+    works_scenario.fill(works_scenario.one, MIST)
+    digests, count = db.read(
+        preview_submission_digests, works_scenario.one, **works_scenario.scope(works_scenario.one)
+    )
+    version = works_scenario.list(works_scenario.one).version
+    works_scenario.fill(works_scenario.one, ROCKET)
     with pytest.raises(StaleDataError):
-        scenario.submit(scenario.one, expected_version=version)
-    scenario.fill(scenario.one, MIST)
-    submission = scenario.submit(scenario.one, expected_version=version + 2)
+        works_scenario.submit(works_scenario.one, expected_version=version)
+    works_scenario.fill(works_scenario.one, MIST)
+    submission = works_scenario.submit(works_scenario.one, expected_version=version + 2)
     assert (submission.digest, submission.count) == (digests[WorkListing.public], count)
 
 
 @pytest.mark.parametrize("consent", ["", "everywhere", None])
-def test_submission_requires_valid_listing_consent(scenario, consent):
-    scenario.fill(scenario.one, MIST)
+def test_submission_requires_valid_listing_consent(works_scenario, consent):
+    works_scenario.fill(works_scenario.one, MIST)
     with pytest.raises(ValidationError):
-        scenario.submit(scenario.one, consent)
+        works_scenario.submit(works_scenario.one, consent)
 
 
-def test_empty_list_cannot_be_submitted(scenario):
+def test_empty_list_cannot_be_submitted(works_scenario):
     with pytest.raises(NotFound):
-        scenario.submit(scenario.one)
-    scenario.fill(scenario.one)
+        works_scenario.submit(works_scenario.one)
+    works_scenario.fill(works_scenario.one)
     with pytest.raises(ValidationError):
-        scenario.submit(scenario.one)
+        works_scenario.submit(works_scenario.one)
 
 
 @pytest.mark.variation
-def test_submissions_cannot_be_changed(scenario):
-    submission = scenario.submit_works(scenario.one, MIST)
+def test_submissions_cannot_be_changed(works_scenario):
+    submission = works_scenario.submit_works(works_scenario.one, MIST)
 
     def tamper(statement):
-        db.run(lambda s, _a: s.execute(sa.text(statement)), scenario.staff)
+        db.run(lambda s, _a: s.execute(sa.text(statement)), works_scenario.staff)
 
     for statement in (
         f"UPDATE works_submission SET count = 9 WHERE id = '{submission.id}'",
@@ -441,60 +472,60 @@ def operations(scenario, owner):
 
 @pytest.mark.variation
 @pytest.mark.parametrize("name", operations(WorksScenario("", *[make_actor()] * 5), make_actor()))
-def test_operations_on_another_members_list_raise_not_found(scenario, name):
-    scenario.fill(scenario.one, MIST)
-    upload(scenario, scenario.one)
-    for actor in (scenario.other, scenario.asked, scenario.stranger):
+def test_operations_on_another_members_list_raise_not_found(works_scenario, name):
+    works_scenario.fill(works_scenario.one, MIST)
+    upload(works_scenario, works_scenario.one)
+    for actor in (works_scenario.other, works_scenario.asked, works_scenario.stranger):
         with pytest.raises(NotFound):
-            operations(scenario, scenario.one)[name](actor)
+            operations(works_scenario, works_scenario.one)[name](actor)
 
 
 @pytest.mark.parametrize("name", ["upload", "confirm", "fill", "save", "submit", "mark"])
-def test_only_campaign_participants_can_change_a_works_list(scenario, name):
+def test_only_campaign_participants_can_change_a_works_list(works_scenario, name):
     decline = sa.text("UPDATE participation SET state = 'declined' WHERE state = 'invited'")
-    db.run(lambda session, _actor: session.execute(decline).close(), scenario.staff)
+    db.run(lambda session, _actor: session.execute(decline).close(), works_scenario.staff)
     with pytest.raises(Conflict):
-        operations(scenario, scenario.asked)[name](scenario.asked)
+        operations(works_scenario, works_scenario.asked)[name](works_scenario.asked)
     with pytest.raises(NotFound):
-        operations(scenario, scenario.stranger)[name](scenario.stranger)
+        operations(works_scenario, works_scenario.stranger)[name](works_scenario.stranger)
 
 
 @pytest.mark.variation
 @pytest.mark.parametrize("name", ["upload", "fill", "save", "delete", "submit", "mark"])
-def test_viewer_can_read_but_not_change_works_list(scenario, name):
-    scenario.fill(scenario.one, MIST)
-    viewer = replace(scenario.one, roles=frozenset({Role.viewer}))
+def test_viewer_can_read_but_not_change_works_list(works_scenario, name):
+    works_scenario.fill(works_scenario.one, MIST)
+    viewer = replace(works_scenario.one, roles=frozenset({Role.viewer}))
     with pytest.raises(Forbidden):
-        operations(scenario, scenario.one)[name](viewer)
-    assert operations(scenario, scenario.one)["rows"](viewer).found == 1
+        operations(works_scenario, works_scenario.one)[name](viewer)
+    assert operations(works_scenario, works_scenario.one)["rows"](viewer).found == 1
 
 
 @pytest.mark.parametrize(
     "name", ["rows", "row", "all", "upload", "fill", "save", "submit", "preview", "mark"]
 )
-def test_staff_cannot_read_or_change_a_members_draft(scenario, name):
-    scenario.fill(scenario.one, MIST)
-    upload(scenario, scenario.one)
+def test_staff_cannot_read_or_change_a_members_draft(works_scenario, name):
+    works_scenario.fill(works_scenario.one, MIST)
+    upload(works_scenario, works_scenario.one)
     with pytest.raises((NotFound, Forbidden)):
-        operations(scenario, scenario.one)[name](
+        operations(works_scenario, works_scenario.one)[name](
             make_actor(
                 *Role,
                 at=AT,
                 roles=frozenset(Role) - {Role.system} - {Role.contributor, Role.signatory, Role.manager},
             )
         )
-    view = db.read(get_works_list, scenario.staff, **scenario.scope(scenario.one))
+    view = db.read(get_works_list, works_scenario.staff, **works_scenario.scope(works_scenario.one))
     assert (view.count, view.upload) == (0, None)
 
 
-def test_a_submission_is_read_by_its_member_and_by_staff_only(scenario):
-    submission = scenario.submit_works(scenario.one, MIST)
-    scenario.submit_works(scenario.other, ROCKET)
-    scope = scenario.scope(scenario.one)
-    for actor in (scenario.one, scenario.staff):
+def test_a_submission_is_read_by_its_member_and_by_staff_only(works_scenario):
+    submission = works_scenario.submit_works(works_scenario.one, MIST)
+    works_scenario.submit_works(works_scenario.other, ROCKET)
+    scope = works_scenario.scope(works_scenario.one)
+    for actor in (works_scenario.one, works_scenario.staff):
         page = db.read(get_submission_page, actor, **scope, submission_id=submission.id)
         assert [item.row.title for item in page.rows] == [MIST.title]
-    for actor in (scenario.other, scenario.asked, scenario.stranger):
+    for actor in (works_scenario.other, works_scenario.asked, works_scenario.stranger):
         with pytest.raises(NotFound):
             db.read(get_submission_page, actor, **scope, submission_id=submission.id)
         with pytest.raises(NotFound):
@@ -510,20 +541,20 @@ def test_a_submission_is_read_by_its_member_and_by_staff_only(scenario):
     "use_case",
     [accept_submission, return_submission, settle_claims, list_work_claims],
 )
-def test_members_cannot_review_submissions_or_settle_claims(scenario, use_case):
-    submission = scenario.submit_works(scenario.one, MIST)
+def test_members_cannot_review_submissions_or_settle_claims(works_scenario, use_case):
+    submission = works_scenario.submit_works(works_scenario.one, MIST)
     kw = {
-        accept_submission: {**scenario.scope(scenario.one), "submission_id": submission.id},
+        accept_submission: {**works_scenario.scope(works_scenario.one), "submission_id": submission.id},
         return_submission: {
-            **scenario.scope(scenario.one),
+            **works_scenario.scope(works_scenario.one),
             "submission_id": submission.id,
             "reason": "x",
         },
-        settle_claims: {"campaign_id": scenario.campaign_id, "reason": "x"},
-        list_work_claims: {"campaign_id": scenario.campaign_id},
+        settle_claims: {"campaign_id": works_scenario.campaign_id, "reason": "x"},
+        list_work_claims: {"campaign_id": works_scenario.campaign_id},
     }[use_case]
     with pytest.raises((Forbidden, NotFound)):
-        db.run(use_case, scenario.one, **kw)
+        db.run(use_case, works_scenario.one, **kw)
 
 
 def test_every_works_permission_is_granted_to_some_role():

@@ -6,22 +6,16 @@ import zipfile
 
 import pytest
 import sqlalchemy as sa
-from flask import Flask
 
 from portal import db
 from portal.campaigns.models import Campaign
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.formats.spreadsheet import read_works_file
 from portal.works.lists.uploads import discard_upload, save_upload
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_with_new_seat, submit
-from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
+from tests.support.app import client_with_new_seat, submit
+from tests.support.html_checks import page, text_of
+from tests.support.works.sample_lists import MIST, ROCKET
 from tests.works.workbooks import build_xlsx
-
-
-@pytest.fixture
-def scenario(app: Flask) -> WorksScenario:
-    return make_works_scenario()
 
 
 def page_text(response) -> str:
@@ -39,8 +33,11 @@ CSV = "題名,種別,始期,備考\n霧の灯台守,テレビ,平成26年,再\n�
 
 
 @pytest.mark.variation
-def test_member_can_upload_preview_fix_and_submit_works_list(app, scenario):
-    client, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+def test_member_can_upload_preview_fix_and_submit_works_list(app, works_scenario):
+    client, home = (
+        client_with_new_seat(app, works_scenario.one),
+        f"/campaigns/{works_scenario.campaign_id}/works",
+    )
     assert "No works yet." in page_text(client.get(home))
     response = upload(client, home, CSV)
     assert response.status_code == 303
@@ -106,19 +103,22 @@ def test_member_can_upload_preview_fix_and_submit_works_list(app, scenario):
     text = page_text(client.get(home))
     assert "2 works submitted (submission 1)." in text
     assert "To edit it, ask the association" in text
-    submission = scenario.list(scenario.one).submission
+    submission = works_scenario.list(works_scenario.one).submission
     assert submission.digest in form  # the page showed the digest to be signed
 
 
-def test_staff_can_return_submission_from_review_page(app, scenario):
-    client, staff = client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)
-    home = f"/campaigns/{scenario.campaign_id}/works"
-    review = f"{home}/members/{scenario.one.member_id}"
+def test_staff_can_return_submission_from_review_page(app, works_scenario):
+    client, staff = (
+        client_with_new_seat(app, works_scenario.one),
+        client_with_new_seat(app, works_scenario.staff),
+    )
+    home = f"/campaigns/{works_scenario.campaign_id}/works"
+    review = f"{home}/members/{works_scenario.one.member_id}"
     assert "Not submitted" in page_text(staff.get(home))
-    scenario.fill(scenario.one, MIST)
+    works_scenario.fill(works_scenario.one, MIST)
     assert "No submissions yet." in page_text(staff.get(review))
     assert MIST.title not in staff.get(review).text
-    submission = scenario.submit(scenario.one)
+    submission = works_scenario.submit(works_scenario.one)
     assert MIST.title in page_text(staff.get(review))
     assert (
         submit(staff, f"{review}/return", on=review, submission=submission.id, reason="").status_code == 422
@@ -128,8 +128,8 @@ def test_staff_can_return_submission_from_review_page(app, scenario):
         == 303
     )
     assert "The year?" in page_text(client.get(home))
-    scenario.fill(scenario.one, MIST, ROCKET)
-    latest = scenario.submit(scenario.one)
+    works_scenario.fill(works_scenario.one, MIST, ROCKET)
+    latest = works_scenario.submit(works_scenario.one)
     assert (
         submit(staff, f"{review}/return", on=review, submission=submission.id, reason="Old").status_code
         == 409
@@ -142,21 +142,24 @@ def test_staff_can_return_submission_from_review_page(app, scenario):
 
 
 @pytest.mark.variation
-def test_downloaded_lists_can_be_reimported_and_are_private(app, scenario):
-    client, staff = client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)
-    home = f"/campaigns/{scenario.campaign_id}/works"
+def test_downloaded_lists_can_be_reimported_and_are_private(app, works_scenario):
+    client, staff = (
+        client_with_new_seat(app, works_scenario.one),
+        client_with_new_seat(app, works_scenario.staff),
+    )
+    home = f"/campaigns/{works_scenario.campaign_id}/works"
     rows = (WorkRow("=1+1", kind=WorkKind.tv), MIST)
-    scenario.fill(scenario.one, *rows)
+    works_scenario.fill(works_scenario.one, *rows)
     for kind in ("csv", "xlsx"):
         response = client.get(f"{home}/works.{kind}")
         assert response.headers["Content-Disposition"] == f'attachment; filename="works.{kind}"'
         assert [row.title for row in read_works_file(response.data).rows] == ["=1+1", MIST.title]
     assert client.get(f"{home}/works.exe").status_code == 404
     assert read_works_file(client.get("/works/template.csv").data + b"x,A\r\n").rows[0].title == "A"
-    submission = scenario.submit(scenario.one)
-    file_url = f"{home}/members/{scenario.one.member_id}/submissions/{submission.id}.csv"
+    submission = works_scenario.submit(works_scenario.one)
+    file_url = f"{home}/members/{works_scenario.one.member_id}/submissions/{submission.id}.csv"
     assert [row.title for row in read_works_file(staff.get(file_url).data).rows] == ["=1+1", MIST.title]
-    assert client_with_new_seat(app, scenario.other).get(file_url).status_code == 404
+    assert client_with_new_seat(app, works_scenario.other).get(file_url).status_code == 404
 
 
 @pytest.mark.variation
@@ -168,46 +171,55 @@ def test_downloaded_lists_can_be_reimported_and_are_private(app, scenario):
         (b"PK\x03\x04", "works.xlsx", "damaged"),
     ],
 )
-def test_unreadable_upload_shows_error_and_leaves_list_unchanged(app, scenario, data, name, expected):
-    scenario.fill(scenario.one, MIST)
-    client, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+def test_unreadable_upload_shows_error_and_leaves_list_unchanged(app, works_scenario, data, name, expected):
+    works_scenario.fill(works_scenario.one, MIST)
+    client, home = (
+        client_with_new_seat(app, works_scenario.one),
+        f"/campaigns/{works_scenario.campaign_id}/works",
+    )
     response = upload(client, home, data, name)
     assert response.status_code == 422
     assert expected in text_of(page(response.text))
     assert MIST.title in response.text
-    assert scenario.list(scenario.one).upload is None
+    assert works_scenario.list(works_scenario.one).upload is None
 
 
 @pytest.mark.variation
-def test_xlsx_upload_can_be_previewed_and_discarded(app, scenario):
-    client, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+def test_xlsx_upload_can_be_previewed_and_discarded(app, works_scenario):
+    client, home = (
+        client_with_new_seat(app, works_scenario.one),
+        f"/campaigns/{works_scenario.campaign_id}/works",
+    )
     assert upload(client, home, build_xlsx([["題名", "年"], ["霧", 2014.0]]), "作品.xlsx").status_code == 303
     text = page_text(client.get(f"{home}/preview"))
     assert "2014" in text
     assert "作品.xlsx" in text
     assert submit(client, f"{home}/confirm", on=f"{home}/preview", do="discard").status_code == 303
-    assert scenario.list(scenario.one).upload is None
+    assert works_scenario.list(works_scenario.one).upload is None
 
 
 CANARY = WorkRow("カナリア Canary", title_en="Canary song", code="canary-7")
 
 
 @pytest.mark.variation
-def test_no_page_shows_another_members_works(app, scenario):
-    scenario.fill(scenario.one, CANARY)
+def test_no_page_shows_another_members_works(app, works_scenario):
+    works_scenario.fill(works_scenario.one, CANARY)
     data = "題名\nカナリア Canary 2\n".encode()
     db.run(
         save_upload,
-        scenario.one,
-        **scenario.scope(scenario.one),
+        works_scenario.one,
+        **works_scenario.scope(works_scenario.one),
         file_name="canary.csv",
         data=data,
         result=read_works_file(data),
     )
-    db.run(discard_upload, scenario.one, **scenario.scope(scenario.one))
-    submission = scenario.submit(scenario.one)
-    scenario.fill(scenario.other, ROCKET)
-    home, owner_path = f"/campaigns/{scenario.campaign_id}/works", f"members/{scenario.one.member_id}"
+    db.run(discard_upload, works_scenario.one, **works_scenario.scope(works_scenario.one))
+    submission = works_scenario.submit(works_scenario.one)
+    works_scenario.fill(works_scenario.other, ROCKET)
+    home, owner_path = (
+        f"/campaigns/{works_scenario.campaign_id}/works",
+        f"members/{works_scenario.one.member_id}",
+    )
     paths = [
         "",
         "?q=canary",
@@ -220,14 +232,14 @@ def test_no_page_shows_another_members_works(app, scenario):
         f"/{owner_path}",
         f"/{owner_path}?submission={submission.id}",
         f"/{owner_path}/submissions/{submission.id}.csv",
-        f"/members/{scenario.other.member_id}?submission={submission.id}",
-        f"/members/{scenario.other.member_id}/submissions/{submission.id}.csv",
+        f"/members/{works_scenario.other.member_id}?submission={submission.id}",
+        f"/members/{works_scenario.other.member_id}/submissions/{submission.id}.csv",
     ]
     clients = {
         actor.member_id: client_with_new_seat(app, actor)
-        for actor in (scenario.other, scenario.asked, scenario.stranger)
+        for actor in (works_scenario.other, works_scenario.asked, works_scenario.stranger)
     }
-    for actor in (scenario.other, scenario.asked, scenario.stranger):
+    for actor in (works_scenario.other, works_scenario.asked, works_scenario.stranger):
         client = clients[actor.member_id]
         for path in paths:
             text = client.get(home + path).text.casefold()
@@ -238,13 +250,16 @@ def test_no_page_shows_another_members_works(app, scenario):
         assert sheet.status_code == 404 or b"anar" not in zipfile.ZipFile(io.BytesIO(sheet.data)).read(
             "xl/worksheets/sheet1.xml"
         )
-    uninvited = clients[scenario.stranger.member_id]
+    uninvited = clients[works_scenario.stranger.member_id]
     assert {uninvited.get(home + path).status_code for path in paths} == {404}
 
 
 @pytest.mark.integration
-def test_works_page_query_count_is_independent_of_list_size(app, scenario):
-    client, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+def test_works_page_query_count_is_independent_of_list_size(app, works_scenario):
+    client, home = (
+        client_with_new_seat(app, works_scenario.one),
+        f"/campaigns/{works_scenario.campaign_id}/works",
+    )
 
     def count_queries(query: str) -> int:
         count: list[int] = []
@@ -255,20 +270,23 @@ def test_works_page_query_count_is_independent_of_list_size(app, scenario):
         return len(count)
 
     queries = ("", "?q=Work", "?sort=title&page=2", "?kind=tv")
-    scenario.fill(scenario.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(60)))
+    works_scenario.fill(works_scenario.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(60)))
     count_queries("")  # warm the per-process caches
     baseline = [count_queries(query) for query in queries]
-    scenario.fill(scenario.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(2_000)))
+    works_scenario.fill(works_scenario.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(2_000)))
     assert [count_queries(query) for query in queries] == baseline
 
 
 @pytest.mark.variation
 @pytest.mark.parametrize("is_statement", [False, True])
-def test_import_and_duplicates_mention_recipients_only_for_a_letter(app, scenario, is_statement):
+def test_import_and_duplicates_mention_recipients_only_for_a_letter(app, works_scenario, is_statement):
     if is_statement:
         statement = sa.update(Campaign).values(addressee={"names": {}})
-        db.run(lambda session, _: session.execute(statement), scenario.staff)
-    client, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+        db.run(lambda session, _: session.execute(statement), works_scenario.staff)
+    client, home = (
+        client_with_new_seat(app, works_scenario.one),
+        f"/campaigns/{works_scenario.campaign_id}/works",
+    )
     upload(client, home, b"Title,Year,Listing\nMist,2014,recipients only\nMist,2014,public\nSalt,2015,maybe")
     preview = client.get(f"{home}/preview").text
     upload_id = re.search(r'name="shown"[^>]*value="([^"]+)"', preview)[1]
@@ -279,16 +297,20 @@ def test_import_and_duplicates_mention_recipients_only_for_a_letter(app, scenari
 
 
 @pytest.mark.variation
-def test_submitted_list_does_not_call_works_public_before_the_signer_agrees(app, scenario):
-    scenario.submit_works(scenario.one, MIST)
-    client = client_with_new_seat(app, scenario.one)
-    assert "Public if the signer agrees" in client.get(f"/campaigns/{scenario.campaign_id}/works").text
+def test_submitted_list_does_not_call_works_public_before_the_signer_agrees(app, works_scenario):
+    works_scenario.submit_works(works_scenario.one, MIST)
+    client = client_with_new_seat(app, works_scenario.one)
+    assert "Public if the signer agrees" in client.get(f"/campaigns/{works_scenario.campaign_id}/works").text
 
 
 @pytest.mark.variation
-def test_unnamed_company_sees_its_works_as_withheld(app, scenario, monkeypatch):
-    scenario.submit_works(scenario.one, MIST)
-    choices = {scenario.one.member_id: {"naming": "unnamed", "listing": "public"}}
+def test_unnamed_company_sees_its_works_as_withheld(app, works_scenario, monkeypatch):
+    works_scenario.submit_works(works_scenario.one, MIST)
+    choices = {works_scenario.one.member_id: {"naming": "unnamed", "listing": "public"}}
     monkeypatch.setattr("portal.works.views.base.load_choices", lambda *_args: choices)
-    text = client_with_new_seat(app, scenario.one).get(f"/campaigns/{scenario.campaign_id}/works").text
+    text = (
+        client_with_new_seat(app, works_scenario.one)
+        .get(f"/campaigns/{works_scenario.campaign_id}/works")
+        .text
+    )
     assert ("Withheld" in text, "Public if the signer agrees" in text) == (True, False)

@@ -18,8 +18,8 @@ from portal.identity.people import activity
 from portal.members.seats.service import add_seat, end_seat, grant_roles
 from portal.privacy import erasure
 from tests.api.scenario import create_api_client, create_user, now, operation_path, query_column, token
-from tests.application.small_app import client_of
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
+from tests.support.app import client_of
 
 MEMBERS = "/api/v1/members"
 
@@ -38,11 +38,11 @@ def test_token_cannot_use_permissions_that_require_step_up(database):
 
 @pytest.mark.integration
 @pytest.mark.asvs("10.3.2")
-def test_scoped_operations_reject_cookies_and_tokens_without_the_scope(portal):
+def test_scoped_operations_reject_cookies_and_tokens_without_the_scope(api_app):
     actor = create_user()
-    signed_in = client_of(portal, actor)
+    signed_in = client_of(api_app, actor)
     clients_without_scope = {
-        scope: create_api_client(portal, token(actor, scopes=set(Scope) - {scope}).secret) for scope in Scope
+        scope: create_api_client(api_app, token(actor, scopes=set(Scope) - {scope}).secret) for scope in Scope
     }
     assert {name for name, operation in OPERATIONS.items() if not operation.scope} == {
         "get_checkpoint",
@@ -170,9 +170,9 @@ def test_token_creation_rejects_invalid_input_members_and_wrong_step_up(database
 
 
 @pytest.mark.variation
-def test_token_last_use_is_recorded_at_most_once_a_minute(portal):
+def test_token_last_use_is_recorded_at_most_once_a_minute(api_app):
     created, query = token(), "SELECT last_used_at FROM api_token"
-    api = create_api_client(portal, created.secret)
+    api = create_api_client(api_app, created.secret)
     assert query_column(query) == [None]
     api.get(MEMBERS)
     first = query_column(query)
@@ -182,8 +182,8 @@ def test_token_last_use_is_recorded_at_most_once_a_minute(portal):
 
 
 @pytest.mark.variation
-def test_invalid_tokens_are_rate_limited_without_blocking_valid_ones(portal, api):
-    assert {create_api_client(portal, "rensho_x").get(MEMBERS).status_code for _ in range(23)} == {401, 429}
+def test_invalid_tokens_are_rate_limited_without_blocking_valid_ones(api_app, api):
+    assert {create_api_client(api_app, "rensho_x").get(MEMBERS).status_code for _ in range(23)} == {401, 429}
     assert api.get(MEMBERS).status_code == 200
 
 
@@ -214,9 +214,9 @@ def test_access_token_is_scoped_expires_and_is_revoked_with_client(empty_app):
 
 
 @pytest.mark.asvs("10.3.1", "10.4.4", "10.4.10", "10.4.11")
-def test_oauth_endpoint_rejects_bad_credentials_scopes_and_grant_types(portal):
+def test_oauth_endpoint_rejects_bad_credentials_scopes_and_grant_types(api_app):
     created, bearer = token(client=True, scopes=[Scope.members_read]), token()
-    access = request_access_token(portal, created.id, created.secret).json["access_token"]
+    access = request_access_token(api_app, created.id, created.secret).json["access_token"]
     for pair in (
         (created.id, "x"),
         (created.id, ""),
@@ -224,27 +224,27 @@ def test_oauth_endpoint_rejects_bad_credentials_scopes_and_grant_types(portal):
         (bearer.id, bearer.secret),
         (created.id, access),
     ):
-        assert request_access_token(portal, *pair).json["error"] == "invalid_client"
+        assert request_access_token(api_app, *pair).json["error"] == "invalid_client"
     assert (
-        request_access_token(portal, created.id, created.secret, scope="members:write").json["error"]
+        request_access_token(api_app, created.id, created.secret, scope="members:write").json["error"]
         == "invalid_scope"
     )
     for grant in ("password", "authorization_code", "refresh_token", '"連署'):
-        assert request_access_token(portal, created.id, created.secret, grant_type=grant).status_code == 400
+        assert request_access_token(api_app, created.id, created.secret, grant_type=grant).status_code == 400
     malformed = {"headers": {"Authorization": "Basic //4="}, "data": {"grant_type": "client_credentials"}}
-    assert portal.test_client().post("/api/oauth/token", **malformed).status_code == 401
-    assert create_api_client(portal, created.secret).get(MEMBERS).status_code == 401
+    assert api_app.test_client().post("/api/oauth/token", **malformed).status_code == 401
+    assert create_api_client(api_app, created.secret).get(MEMBERS).status_code == 401
 
 
 @pytest.mark.variation
 @pytest.mark.asvs("11.4.3")
-def test_token_secrets_are_absent_from_database_and_log(portal, caplog):
+def test_token_secrets_are_absent_from_database_and_log(api_app, caplog):
     created = token(client=True)
     with caplog.at_level(logging.DEBUG):
         secrets = (
             token().secret,
             created.secret,
-            request_access_token(portal, created.id, created.secret).json["access_token"],
+            request_access_token(api_app, created.id, created.secret).json["access_token"],
         )
     with db.get_database().read.connect() as connection:
         rows = [

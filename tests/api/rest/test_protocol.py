@@ -157,7 +157,7 @@ def test_concurrent_edits_with_same_idempotency_key_both_return_200(empty_app, m
 
 @pytest.mark.variation
 @pytest.mark.both_databases
-def test_idempotency_key_is_bound_to_token_and_request_for_one_day(portal, api):
+def test_idempotency_key_is_bound_to_token_and_request_for_one_day(api_app, api):
     key = {"Idempotency-Key": "one"}
     assert api.post(MEMBERS, json=MEMBER | {"lei": "x"}, headers=key).status_code == 422  # key stays unused
     first = api.post(MEMBERS, json=MEMBER, headers=key).json["id"]
@@ -165,7 +165,7 @@ def test_idempotency_key_is_bound_to_token_and_request_for_one_day(portal, api):
         api.post(MEMBERS, json=MEMBER | {"weight": 2}, headers=key).json["problems"][0]["where"]
         == "Idempotency-Key"
     )
-    assert create_api_client(portal).post(MEMBERS, json=MEMBER, headers=key).json["id"] != first
+    assert create_api_client(api_app).post(MEMBERS, json=MEMBER, headers=key).json["id"] != first
     for hours, is_retained in ((23, True), (25, False)):
         later = system_actor(now().at + timedelta(hours=hours))
         assert db.read(idempotency.has_expired_responses, later) != is_retained

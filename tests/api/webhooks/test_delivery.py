@@ -18,6 +18,7 @@ from portal.api.models import WebhookAttempt
 from portal.api.webhooks import delivery
 from portal.api.webhooks import service as webhooks
 from portal.audit import log
+from portal.config.settings import ROOT
 from portal.core.actor import StepUpProof, system_actor
 from portal.core.errors import Conflict, Forbidden, StepUpRequiredError
 from portal.core.permissions import Role
@@ -25,11 +26,8 @@ from portal.jobs.models import Job
 from portal.jobs.worker import Worker
 from portal.lib.http_client import EgressPolicy
 from tests.api.scenario import now, run_server
-from tests.conftest import ROOT
-from tests.support.api.webhooks import KEY, SYSTEM, Receiver, accepts, actor_with, receiver, registered, write
+from tests.support.api.webhooks import KEY, SYSTEM, Receiver, accepts, actor_with, registered, write
 from tests.support.dns import fake_dns
-
-__all__ = ["receiver"]
 
 
 def list_job_payloads() -> list[dict]:

@@ -7,7 +7,7 @@ import pytest
 from portal.web import responses as error_pages
 from tests.application.access.responses import BLUEPRINTS, Results, request_routes
 from tests.application.access.world import world
-from tests.conftest import empty_postgres
+from tests.support.databases import empty_postgres
 from tests.support.tiers import SOAK
 
 

@@ -22,7 +22,7 @@ from portal.db import Base
 from tests.application.access import walk
 from tests.application.access.walk import MatrixRow
 from tests.application.access.world import MEMBER_PERSONAS, STAFF_PERSONAS, World, sign_in
-from tests.application.crawl import SimilarUrlFilter, resolve_local_url
+from tests.support.crawl import SimilarUrlFilter, resolve_local_url
 from tests.support.tiers import SOAK
 
 BLUEPRINTS: Final[Mapping[str, Sequence[str]]] = {

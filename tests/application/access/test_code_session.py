@@ -13,7 +13,7 @@ from portal.signoffs.requests.scope import ALLOWED_ENDPOINTS, LINK_ENDPOINT_PREF
 from tests.application.access import walk
 from tests.application.access.bodies import BODIES, body_for
 from tests.application.access.world import Persona, World, build_cookie, world
-from tests.signoffs.requests.helpers import start_code_session
+from tests.support.signoffs.requests import start_code_session
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
 SIGNER = "code session"

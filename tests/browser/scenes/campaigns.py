@@ -33,8 +33,8 @@ from portal.works.submissions.service import load_submission_rows, submit_list
 from tests.application import demo_after_issue
 from tests.browser.scenes.director import Director, check_navigation, file_submitter, staff
 from tests.browser.walk import Walker
-from tests.drafting.letters import FINISHED
 from tests.support.arguments import make_submitted
+from tests.support.drafting.letters import FINISHED
 from tests.support.matches import list_matches
 from tests.support.pdf_files import make_covered_pdf
 from tests.support.tiers import PATIENCE

@@ -14,10 +14,10 @@ from portal.members.invitations.service import invite_person, list_invitations
 from portal.members.registry.service import set_association
 from portal.notifications.delivery import deliver_due
 from portal.tasks.models import Task
-from tests.application.rows import insert
-from tests.application.small_app import client_of
-from tests.identity.pages import Browser, small_app
-from tests.members.conftest import ASSOCIATION, make_member
+from tests.support.app import client_of, create_test_app
+from tests.support.members.factories import ASSOCIATION, make_member
+from tests.support.pages import Browser
+from tests.support.rows import insert
 from tests.support.sessions import ensure_authenticator
 from tests.support.staff import add_staff
 
@@ -25,7 +25,7 @@ from tests.support.staff import add_staff
 class _AdministratorJob:
     def __init__(self, request):
         request.getfixturevalue("sqlite_database")
-        self.app = small_app(request.getfixturevalue("tmp_path"))
+        self.app = create_test_app(request.getfixturevalue("tmp_path"))
         self.system = system_actor(datetime.now(UTC))
         db.run(set_association, self.system, **ASSOCIATION, choices={"assurance": "standard"})
         self.actor = add_staff("sam@alliance.example", Role.administrator, Role.case_manager)

@@ -10,7 +10,7 @@ from portal.drafting import working_copy
 from portal.signoffs.rounds.closing import close_due_rounds
 from portal.signoffs.rounds.queries import list_letter_rounds
 from tests.api.scenario import create_api_client
-from tests.identity.pages import small_app
+from tests.support.app import create_test_app
 from tests.support.scenarios.office import LETTER, restore_office
 from tests.support.scenarios.voting_site import Site
 from tests.support.sending.review_page import open_review, press
@@ -20,7 +20,7 @@ from tests.support.sending.secretary import Secretary
 class _OfficeJob:
     def __init__(self, request):
         request.getfixturevalue("sqlite_database")
-        self.app = small_app(request.getfixturevalue("tmp_path") / "data")
+        self.app = create_test_app(request.getfixturevalue("tmp_path") / "data")
         self.office = restore_office()
         self.site, self.staff = Site(self.app, self.office), self.office.staff
 

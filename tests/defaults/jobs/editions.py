@@ -14,9 +14,8 @@ from portal.campaigns.models import Campaign
 from portal.correspondence import service as correspondence
 from portal.correspondence.letter_email import LetterEmail, send_letter
 from portal.letters.record.schema import EditionKind
-from tests.application.small_app import client_of, small_app
-from tests.correspondence.issued_letter import issue_or_restore
-from tests.letters.world import copy_app_keys
+from tests.support.app import client_of, create_test_app
+from tests.support.correspondence.issued_letter import issue_or_restore
 
 TO, CC = "legal@recipient.example", "chair@competitor.example"
 
@@ -25,11 +24,8 @@ class _IssuedLetterJob:
     """Starts from an issued letter that names one company only to its recipient."""
 
     def __init__(self, request):
-        folder = request.getfixturevalue("tmp_path")
-        copy_app_keys(folder)
-        running = small_app(folder, request.getfixturevalue("sqlite_database"))
-        self.app = running.__enter__()
-        request.addfinalizer(lambda: running.__exit__(None, None, None))
+        request.getfixturevalue("sqlite_database")
+        self.app = create_test_app(request.getfixturevalue("tmp_path"))
         installation = self.app.extensions["rensho-installation"]
         self.issued = issue_or_restore(request.getfixturevalue("make_scenario"), installation, 4)
         self.staff, self.letter = self.issued.scenario.staff, self.issued.letter

@@ -3,8 +3,8 @@
 from datetime import timedelta
 
 from tests.api.scenario import create_api_client, token
-from tests.identity.pages import small_app
-from tests.signoffs.scenario import CONSENTS, build_scenario, start_of_minute
+from tests.support.app import create_test_app
+from tests.support.scenario import CONSENTS, build_scenario, start_of_minute
 from tests.support.scenarios.exports import export_listings, read_csv
 from tests.support.scenarios.voting_site import Site
 from tests.support.scenarios.works_lists import NEW, OLD, SECRET, submit
@@ -15,7 +15,7 @@ class _Job:
         request.getfixturevalue("sqlite_database")
         self.scenario = build_scenario(officers=1, at=start_of_minute())
         self.scenario.submissions.clear()
-        self.site = Site(small_app(request.getfixturevalue("tmp_path") / "data"), self.scenario)
+        self.site = Site(create_test_app(request.getfixturevalue("tmp_path") / "data"), self.scenario)
         self.prepare()
 
     def open_round(self):

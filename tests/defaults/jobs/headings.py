@@ -8,14 +8,13 @@ from portal.drafting.imports.reader import import_text
 from portal.sending.drafts import create_letter
 from portal.works.lists.service import get_draft_works
 from portal.works.submissions.service import load_submission_rows
-from tests.application.small_app import client_with_new_seat, submit
-from tests.identity.pages import small_app
 from tests.signoffs.views.browsing import Page
+from tests.support.app import client_with_new_seat, create_test_app, submit
 from tests.support.scenarios.office import LETTER, restore_office
 from tests.support.scenarios.status_page import ACME
 from tests.support.sending.link_visitor import Visitor
 from tests.support.sessions import client_for
-from tests.works.sample_lists import make_works_scenario
+from tests.support.works.sample_lists import make_works_scenario
 
 LIST = "작품 이름,지은이\n바람의 섬,한유나\n푸른 등불,오세진\n".encode()
 
@@ -25,7 +24,7 @@ class UploadUnknownHeading:
 
     def __init__(self, request):
         request.getfixturevalue("sqlite_database")
-        app = small_app(request.getfixturevalue("tmp_path"))
+        app = create_test_app(request.getfixturevalue("tmp_path"))
         self.scenario = make_works_scenario()
         self.client = client_with_new_seat(app, self.scenario.one)
         self.home = f"/campaigns/{self.scenario.campaign_id}/works"
@@ -55,7 +54,7 @@ class _TypedRemark:
 
     def __init__(self, request):
         request.getfixturevalue("sqlite_database")
-        self.app = small_app(request.getfixturevalue("tmp_path") / "data")
+        self.app = create_test_app(request.getfixturevalue("tmp_path") / "data")
         self.office = restore_office()
         self.office.letter = db.run(
             create_letter,

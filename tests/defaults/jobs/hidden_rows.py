@@ -11,11 +11,11 @@ from portal.members.registry.service import list_members
 from portal.sending.drafts import list_signers
 from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.lists.service import get_draft_works, replace_rows
-from tests.identity.pages import small_app
-from tests.signoffs.scenario import build_scenario, start_of_minute
 from tests.signoffs.views.browsing import Page
+from tests.support.app import create_test_app
 from tests.support.marked_sheets import build_marked_sheet
 from tests.support.member_import import import_members
+from tests.support.scenario import build_scenario, start_of_minute
 from tests.support.scenarios.signers_page import submit_signers
 from tests.support.scenarios.voting_site import Site
 
@@ -23,7 +23,7 @@ from tests.support.scenarios.voting_site import Site
 class _Upload:
     def __init__(self, request):
         request.getfixturevalue("sqlite_database")
-        app = small_app(request.getfixturevalue("tmp_path") / "data")
+        app = create_test_app(request.getfixturevalue("tmp_path") / "data")
         self.scenario = build_scenario(at=start_of_minute())
         self.site, self.staff = Site(app, self.scenario), self.scenario.staff
 

@@ -9,7 +9,7 @@ from portal import db
 from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
 from tests.api.scenario import create_api_client
-from tests.identity.pages import small_app
+from tests.support.app import create_test_app
 from tests.support.scenarios.office import restore_office
 from tests.support.scenarios.signer_names import SignerNames
 from tests.support.sending.link_visitor import JANE, Visitor
@@ -19,7 +19,7 @@ from tests.support.sessions import client_for
 class _NameJob:
     def __init__(self, request):
         request.getfixturevalue("sqlite_database")
-        self.app = small_app(request.getfixturevalue("tmp_path") / "data")
+        self.app = create_test_app(request.getfixturevalue("tmp_path") / "data")
         self.case = SignerNames(self.app, restore_office())
 
     def create_client(self):

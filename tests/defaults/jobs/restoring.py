@@ -15,9 +15,10 @@ from portal.ops.backup import handover, upload
 from portal.ops.backup.create import create_backup
 from portal.web.installation import INSTALLATION_KEY
 from tests.api.scenario import create_user, now, token
-from tests.identity.pages import Browser, small_app
-from tests.letters.world import open_test_installation
-from tests.ops.backup.conftest import stamp_head_revision
+from tests.support.app import create_test_app
+from tests.support.databases import stamp_revision
+from tests.support.installations import open_test_installation
+from tests.support.pages import Browser
 
 
 class RecoverFromBackup:
@@ -25,7 +26,7 @@ class RecoverFromBackup:
 
     def __init__(self, request):
         folder = request.getfixturevalue("tmp_path")
-        stamp_head_revision(request.getfixturevalue("sqlite_database"))
+        stamp_revision(request.getfixturevalue("sqlite_database"))
         user = create_user()
         client = token(user, client=True)
         db.run(tokens.save_access_token, user, token_id=client.id, secret="access", scopes=[])
@@ -41,8 +42,8 @@ class RecoverFromBackup:
         database = db.Database(f"sqlite:///{empty}")
         request.addfinalizer(database.dispose)
         db.set_database(database)
-        stamp_head_revision(database)
-        self.app = small_app(folder / "new")  # It has the old installation's keys.
+        stamp_revision(database)
+        self.app = create_test_app(folder / "new")  # It has the old installation's keys.
         # Emptying and rebuilding the schema is slow, and it is current already.
         request.getfixturevalue("monkeypatch").setattr(db, "run_migrations", Mock())
 

@@ -12,15 +12,12 @@ from portal.drafting.antitrust import holds
 from portal.drafting.antitrust.screening import AntitrustConcern
 from portal.drafting.models import WordingHold
 from portal.members.models import Seat
-from tests.conftest import make_actor
-from tests.signoffs.scenario import AT, build_scenario
+from tests.support.actors import make_actor
+from tests.support.scenario import AT
+
+pytestmark = pytest.mark.scenario(count=1, stub_lists=False)
 
 FLAGGED_TEXT = "Dear colleagues, none of us will license before March."
-
-
-@pytest.fixture
-def scenario(database):
-    return build_scenario(1)
 
 
 def hold_if_flagged(scenario, text=FLAGGED_TEXT, object_id="c" * 32, kind="comment"):

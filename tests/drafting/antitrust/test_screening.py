@@ -11,7 +11,7 @@ from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.clauses import load_builtin_clauses
 from portal.drafting.composition.composer import compose_draft
 from portal.rehearsal import inputs
-from tests.signoffs.scenario import EXAMPLE
+from tests.support.scenario import EXAMPLE
 
 FLAGGED = {
     "en": """

@@ -19,7 +19,7 @@ from portal.drafting.composition.clauses import (
     check_clause_usable,
     load_builtin_clauses,
 )
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 from tests.support.drafting.users import create_user
 
 REASON = "Read against the official text."

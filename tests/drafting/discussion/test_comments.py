@@ -15,8 +15,7 @@ from portal.drafting import service
 from portal.drafting.antitrust import holds
 from portal.drafting.discussion import comments, policy
 from portal.drafting.visibility import Audience, SharingMode
-from tests.conftest import make_actor
-from tests.signoffs.scenario import build_scenario
+from tests.support.actors import make_actor
 from tests.support.scenarios.comments import (
     get_latest_revision,
     get_passage,
@@ -25,10 +24,7 @@ from tests.support.scenarios.comments import (
     set_sharing,
 )
 
-
-@pytest.fixture
-def scenario(database):
-    return build_scenario(3)
+pytestmark = pytest.mark.scenario(stub_lists=False)
 
 
 def text_at(scenario, place):

@@ -11,16 +11,10 @@ from portal.jobs.worker import Worker
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
-from tests.signoffs.scenario import build_scenario
 from tests.support.drafting.proposals import propose, rewording
 from tests.support.scenarios.comments import get_signatory, post_comment
 
-pytestmark = pytest.mark.both_databases
-
-
-@pytest.fixture
-def scenario(database):
-    return build_scenario(2)
+pytestmark = [pytest.mark.both_databases, pytest.mark.scenario(count=2, stub_lists=False)]
 
 
 def after(scenario, minutes):

@@ -15,7 +15,6 @@ from portal.drafting.discussion import decisions, proposal_queries, proposals
 from portal.drafting.discussion.proposal_rebase import PassageChanged
 from portal.drafting.models import ProposalState
 from portal.drafting.visibility import Audience, SharingMode
-from tests.signoffs.scenario import build_scenario
 from tests.support.drafting.proposals import (
     edit_working_copy,
     get_working_text,
@@ -26,10 +25,7 @@ from tests.support.drafting.proposals import (
 from tests.support.scenarios.comments import get_latest_revision, get_passage, get_signatory, set_sharing
 from tests.support.stubs import replace_function
 
-
-@pytest.fixture
-def scenario(database):
-    return build_scenario(2)
+pytestmark = pytest.mark.scenario(count=2, stub_lists=False)
 
 
 def list_emailed_outcomes(scenario):

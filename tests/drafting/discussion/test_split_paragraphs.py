@@ -7,7 +7,7 @@ from portal.document.edits import apply_changes
 from portal.document.follow import follow_change
 from portal.document.plain_text import parse_source, remove_ids
 from portal.drafting.models import Proposal
-from tests.signoffs.scenario import build_scenario
+from tests.support.scenario import build_scenario
 from tests.support.scenarios.shared_draft import SharedDraft
 
 A = "We object to the new fee."

@@ -10,9 +10,9 @@ from portal.drafting.discussion.proposal_queries import list_proposals
 from portal.drafting.docx import importer, package, reader
 from portal.drafting.models import Proposal, ProposalState
 from portal.drafting.visibility import Audience
-from tests.drafting.docx.word_editor import WordSimulator
-from tests.drafting.letters import export_to_word
-from tests.signoffs.scenario import build_scenario
+from tests.support.drafting.letters import export_to_word
+from tests.support.drafting.word_editor import WordSimulator
+from tests.support.scenario import build_scenario
 from tests.support.scenarios.shared_draft import SharedDraft
 
 COPIED = "You have copied the recordings of our members without a licence."

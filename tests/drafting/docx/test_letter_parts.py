@@ -12,8 +12,14 @@ from portal.drafting.docx.drawings import DocxImage
 from portal.drafting.docx.writer import write_docx
 from portal.drafting.imports.docx import prepare_imported_image
 from portal.drafting.imports.reader import ImportedLetter, import_file
-from tests.drafting.docx.word_editor import WordSimulator, make_element, qualify_name, read_part, repack_docx
 from tests.drafting.docx.word_letter import ABOUT, apply_imported_changes, import_letter, make_image
+from tests.support.drafting.word_editor import (
+    WordSimulator,
+    make_element,
+    qualify_name,
+    read_part,
+    repack_docx,
+)
 
 IMAGE_ERROR = "An image was added or changed. Only staff can do this, in the editor."
 

@@ -10,7 +10,6 @@ from portal.document.plain_text import parse_source
 from portal.drafting.docx import package, writer
 from portal.drafting.docx.formatting import WordFormatting
 from portal.drafting.imports.docx import read_docx
-from tests.drafting.docx.word_editor import WordSimulator, qualify_name
 from tests.drafting.docx.word_letter import (
     ABOUT,
     LETTER,
@@ -18,6 +17,7 @@ from tests.drafting.docx.word_letter import (
     export_letter,
     import_letter,
 )
+from tests.support.drafting.word_editor import WordSimulator, qualify_name
 
 
 def with_headings(pattern):

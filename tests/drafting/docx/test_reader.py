@@ -12,7 +12,6 @@ from portal.drafting.discussion.policy import MAX_COMMENT_LENGTH
 from portal.drafting.docx import package, reader
 from portal.drafting.docx.char_stream import ChangeAuthor
 from portal.drafting.docx.structure import W
-from tests.drafting.docx.word_editor import WordSimulator, make_element, qualify_name, read_part, repack_docx
 from tests.drafting.docx.word_letter import (
     LETTER,
     apply_imported_changes,
@@ -20,6 +19,13 @@ from tests.drafting.docx.word_letter import (
     import_letter,
     list_all_displayed_lines,
     replace,
+)
+from tests.support.drafting.word_editor import (
+    WordSimulator,
+    make_element,
+    qualify_name,
+    read_part,
+    repack_docx,
 )
 from tests.support.tiers import sample_size
 

@@ -9,7 +9,8 @@ from portal.document.edits import apply_changes
 from portal.document.plain_text import ParsedText, parse_document, remove_ids, text_to_source
 from portal.drafting.docx.package import open_docx
 from portal.drafting.docx.reader import read_docx_edits
-from tests.drafting.docx.word_editor import (
+from tests.support.drafting.letters import export_to_word
+from tests.support.drafting.word_editor import (
     WordSimulator,
     make_element,
     make_run,
@@ -17,7 +18,6 @@ from tests.drafting.docx.word_editor import (
     read_part,
     repack_docx,
 )
-from tests.drafting.letters import export_to_word
 
 SOURCE = """\
 # Fees

@@ -18,7 +18,6 @@ from portal.drafting.docx.structure import (
     map_source_chars,
 )
 from portal.drafting.docx.tracked_changes import apply_to_source
-from tests.drafting.docx.word_editor import WordSimulator, qualify_name, read_part, repack_docx
 from tests.drafting.docx.word_letter import (
     LETTER,
     apply_imported_changes,
@@ -28,6 +27,7 @@ from tests.drafting.docx.word_letter import (
     replace,
 )
 from tests.drafting.strategies import SOURCES
+from tests.support.drafting.word_editor import WordSimulator, qualify_name, read_part, repack_docx
 
 
 def paragraphs(data):

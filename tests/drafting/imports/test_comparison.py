@@ -17,8 +17,8 @@ from portal.drafting.docx.writer import DocxMetadata, write_docx
 from portal.drafting.imports import reader
 from portal.drafting.imports.html import read_html
 from portal.drafting.imports.losses import Loss
-from tests.drafting.docx.word_editor import repack_docx
-from tests.drafting.letters import ENGLISH, export_to_word, import_document
+from tests.support.drafting.letters import ENGLISH, export_to_word, import_document
+from tests.support.drafting.word_editor import repack_docx
 
 EXPORT = export_to_word(import_document(ENGLISH))
 WORDS = ["port", "fees", "not", "30", "4.5%", "§", "Händler", "港湾の使用料", "€12", "(net)", "−", "мир"]

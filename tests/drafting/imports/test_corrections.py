@@ -7,7 +7,7 @@ from portal.drafting.imports.block_edits import BlockEdit, EditedParts
 from portal.drafting.imports.losses import Loss
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.reader import import_text
-from tests.drafting.letters import to_source
+from tests.support.drafting.letters import to_source
 
 BODY = "We ask you to defer the new grain tariff until the harvest is in."
 BODY_JA = "新しい穀物関税の導入を延期されるよう要望いたします。"

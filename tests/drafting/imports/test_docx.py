@@ -16,9 +16,9 @@ from portal.drafting.imports.docx import read_docx
 from portal.drafting.imports.reader import import_file
 from portal.drafting.imports.symbols import decode_symbols
 from portal.drafting.tracked_requests import list_requests
-from tests.drafting.docx.word_editor import read_part, repack_docx
-from tests.drafting.letters import export_to_word, to_source
-from tests.identity.pages import small_app
+from tests.support.app import create_test_app
+from tests.support.drafting.letters import export_to_word, to_source
+from tests.support.drafting.word_editor import read_part, repack_docx
 from tests.support.drafting.word_files import EXPORT, make_file
 from tests.support.scenarios.office import restore_office
 
@@ -68,7 +68,7 @@ def import_body(body):
 
 @pytest.fixture
 def office(tmp_path, sqlite_database):
-    small_app(tmp_path / "data")
+    create_test_app(tmp_path / "data")
     return restore_office()
 
 

@@ -25,7 +25,7 @@ from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.parts.letter_text import LetterText
 from portal.letters.pdf.parts.opening import layout_opening
 from portal.lib.pdf.pagination import TextBlock
-from tests.letters.pdf.form_records import make_record
+from tests.support.letters.form_records import make_record
 
 OURS = Letterhead(["Canal Carriers Association", "一般社団法人架空運河協会"], ["1 Wharf Road", "Eastwick"])
 TEXT = {

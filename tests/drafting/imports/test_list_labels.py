@@ -8,8 +8,8 @@ from portal.drafting.docx.package import open_docx
 from portal.drafting.docx.structure import W
 from portal.drafting.imports.docx import read_docx
 from portal.drafting.imports.losses import Loss
-from tests.drafting.docx.word_editor import repack_docx
-from tests.drafting.letters import ENGLISH, export_to_word, import_document
+from tests.support.drafting.letters import ENGLISH, export_to_word, import_document
+from tests.support.drafting.word_editor import repack_docx
 
 EXPORT = export_to_word(import_document(ENGLISH))
 CUSTOM = '<AlternateContent><Choice><w:numFmt w:val="custom"/></Choice></AlternateContent>'

@@ -19,7 +19,7 @@ from portal.drafting.imports.letterhead import Letterhead
 from portal.drafting.imports.losses import Body, Loss
 from portal.drafting.imports.parts import REPLACED_PARTS, Part
 from portal.drafting.imports.reader import build_letter, import_text
-from tests.drafting.letters import to_source
+from tests.support.drafting.letters import to_source
 
 BODY = "We ask you to defer the new grain tariff until the harvest is in."
 BODY_JA = "新しい穀物関税の導入を延期されるよう要望いたします。"

@@ -22,7 +22,7 @@ from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.parts.body import layout_cc
 from portal.letters.pdf.parts.letter_text import LetterText
 from portal.letters.pdf.parts.opening import layout_opening
-from tests.letters.pdf.form_records import make_record
+from tests.support.letters.form_records import make_record
 from tests.support.tiers import SOAK
 
 OURS = Letterhead(["Canal Carriers Association", "架空運河協会"], ["1 Wharf Road", "Eastwick"])

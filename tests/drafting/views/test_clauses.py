@@ -6,9 +6,9 @@ from flask import Flask
 from portal.core.permissions import Role
 from portal.drafting.composition.clauses import ClauseStatus
 from portal.drafting.filters import STATE_LABELS, get_first_sentence
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat, submit
 from tests.support.drafting.users import create_user
+from tests.support.html_checks import page, text_of
 
 CLAUSE_FORM = {
     "id": "uk-voice",

@@ -11,8 +11,8 @@ from portal.document.edits import make_rewording
 from portal.drafting.discussion import decisions, proposals
 from portal.drafting.discussion.proposal_queries import list_proposals
 from portal.drafting.visibility import Audience
-from tests.drafting.docx.word_editor import WordSimulator
-from tests.signoffs.scenario import build_scenario
+from tests.support.drafting.word_editor import WordSimulator
+from tests.support.scenario import build_scenario
 from tests.support.scenarios.shared_draft import SharedDraft, read_form
 
 SENTENCE = "We ask you to stop. You are using the works of our members. You lack their consent."

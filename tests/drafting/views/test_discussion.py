@@ -16,8 +16,7 @@ from portal.drafting.visibility import SharingMode
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from portal.signoffs.corrections.edits import discard_edit
-from tests.application.small_app import client_of, submit
-from tests.signoffs.scenario import build_scenario, start_of_minute
+from tests.support.app import client_of, submit
 from tests.support.drafting.proposals import (
     edit_working_copy,
     get_working_text,
@@ -25,11 +24,12 @@ from tests.support.drafting.proposals import (
     propose,
     rewording,
 )
+from tests.support.scenario import build_scenario, start_of_minute
 from tests.support.scenarios.comments import get_latest_revision, get_passage, get_signatory, post_comment
 
 
 @pytest.fixture
-def scenario(app):
+def earlier_scenario(app):
     return build_scenario(3, at=start_of_minute() - timedelta(minutes=5))
 
 
@@ -42,14 +42,15 @@ def comments_url(scenario):
     return f"/drafts/{scenario.letter_id}/comments"
 
 
-def test_comment_can_be_posted_answered_resolved_and_withdrawn(app, scenario):
+def test_comment_can_be_posted_answered_resolved_and_withdrawn(app, earlier_scenario):
     member_client, staff, passage_path = (
-        client_of(app, get_signatory(scenario)),
-        client_of(app, scenario.staff),
-        passage_url(scenario),
+        client_of(app, get_signatory(earlier_scenario)),
+        client_of(app, earlier_scenario.staff),
+        passage_url(earlier_scenario),
     )
     assert (
-        f'href="{passage_path}"' in member_client.get(f"/revisions/{get_latest_revision(scenario).id}").text
+        f'href="{passage_path}"'
+        in member_client.get(f"/revisions/{get_latest_revision(earlier_scenario).id}").text
     )
     assert submit(member_client, f"{passage_path}/comments", on=passage_path, text="  ").status_code == 422
     assert (
@@ -58,11 +59,14 @@ def test_comment_can_be_posted_answered_resolved_and_withdrawn(app, scenario):
         ]
         == passage_path
     )
-    (thread,) = db.read(comments.list_threads, scenario.staff, revision_id=get_latest_revision(scenario).id)
-    assert (
-        "Which date?" in staff.get(f"{comments_url(scenario)}?state=open&section={thread.location[0]}").text
+    (thread,) = db.read(
+        comments.list_threads, earlier_scenario.staff, revision_id=get_latest_revision(earlier_scenario).id
     )
-    assert "Which date?" not in staff.get(f"{comments_url(scenario)}?state=counsel").text
+    assert (
+        "Which date?"
+        in staff.get(f"{comments_url(earlier_scenario)}?state=open&section={thread.location[0]}").text
+    )
+    assert "Which date?" not in staff.get(f"{comments_url(earlier_scenario)}?state=counsel").text
     assert "The draft has 1 open comment or proposal." in staff.get("/").text
     reply_url = f"/comments/{thread.id}/answer"
     response = submit(
@@ -71,9 +75,9 @@ def test_comment_can_be_posted_answered_resolved_and_withdrawn(app, scenario):
         on=passage_path,
         text="The release.",
         audience="participants",
-        back=comments_url(scenario),
+        back=comments_url(earlier_scenario),
     )
-    assert response.headers["Location"] == comments_url(scenario)
+    assert response.headers["Location"] == comments_url(earlier_scenario)
     assert "The release." in member_client.get(passage_path).text
     assert "open comment" not in staff.get("/").text
     submit(staff, f"/comments/{thread.id}/resolve", on=passage_path, back=passage_path)
@@ -83,13 +87,13 @@ def test_comment_can_be_posted_answered_resolved_and_withdrawn(app, scenario):
     assert "Withdrawn by the author" in member_client.get(passage_path).text
 
 
-def test_staff_can_accept_adapt_and_decline_member_proposals(app, scenario):
+def test_staff_can_accept_adapt_and_decline_member_proposals(app, earlier_scenario):
     member_client, staff, passage_path = (
-        client_of(app, get_signatory(scenario)),
-        client_of(app, scenario.staff),
-        passage_url(scenario),
+        client_of(app, get_signatory(earlier_scenario)),
+        client_of(app, earlier_scenario.staff),
+        passage_url(earlier_scenario),
     )
-    _place, wording = get_passage(scenario)
+    _place, wording = get_passage(earlier_scenario)
     assert wording in member_client.get(passage_path).text  # The form is prefilled with the passage.
     proposal_url = f"{passage_path}/proposals/en"
     assert (
@@ -101,7 +105,7 @@ def test_staff_can_accept_adapt_and_decline_member_proposals(app, scenario):
     )
     submit(member_client, proposal_url, on=passage_path, **{"en-text": "One more.", "en-kind": "insert"})
     submit(member_client, proposal_url, on=passage_path, **{"en-text": wording, "en-kind": "remove"})
-    first, second, third = list_proposals(scenario)
+    first, second, third = list_proposals(earlier_scenario)
     assert (first.after, second.after, third.after) == ("Shorter.", "One more.", "")
     response = staff.get(f"/proposals/{second.id}/adapt?back=javascript:alert(1)")
     assert 'href="javascript' not in response.text
@@ -113,35 +117,43 @@ def test_staff_can_accept_adapt_and_decline_member_proposals(app, scenario):
     submit(
         staff, f"/proposals/{third.id}/decline", on=passage_path, reason="It is needed.", back=passage_path
     )
-    texts = [item.text for section in get_working_text(scenario).sections for item in section.blocks]
+    texts = [item.text for section in get_working_text(earlier_scenario).sections for item in section.blocks]
     assert {"Shorter.", "Another."} < set(texts)
     assert "It is needed." in member_client.get(passage_path).text
 
 
 @pytest.mark.variation
-def test_accepting_outdated_proposal_shows_both_texts(app, scenario):
-    staff, (place, text) = client_of(app, scenario.staff), get_passage(scenario)
+def test_accepting_outdated_proposal_shows_both_texts(app, earlier_scenario):
+    staff, (place, text) = client_of(app, earlier_scenario.staff), get_passage(earlier_scenario)
     (proposal,) = propose(
-        scenario, TextChange(ChangeKind.reword, place, start=0, end=len(text), text="Ours.")
+        earlier_scenario, TextChange(ChangeKind.reword, place, start=0, end=len(text), text="Ours.")
     )
     edit_working_copy(
-        scenario,
+        earlier_scenario,
         TextChange(ChangeKind.reword, place, start=0, end=len(text), text=text.replace("the", "some", 1)),
     )
-    response = submit(staff, f"/proposals/{proposal.id}/accept", on=passage_url(scenario))
+    response = submit(staff, f"/proposals/{proposal.id}/accept", on=passage_url(earlier_scenario))
     assert response.status_code == 409
     assert "<ins>Ours</ins>" in response.text
     assert text.replace("the", "some", 1) in response.text
 
 
 @pytest.mark.integration
-def test_moderated_contributions_are_shared_only_after_staff_approval(app, scenario):
-    staff, member_client = client_of(app, scenario.staff), client_of(app, get_signatory(scenario))
-    rules_url, passage_path = f"/campaigns/{scenario.campaign_id}/discussion", passage_url(scenario)
+def test_moderated_contributions_are_shared_only_after_staff_approval(app, earlier_scenario):
+    staff, member_client = (
+        client_of(app, earlier_scenario.staff),
+        client_of(app, get_signatory(earlier_scenario)),
+    )
+    rules_url, passage_path = (
+        f"/campaigns/{earlier_scenario.campaign_id}/discussion",
+        passage_url(earlier_scenario),
+    )
     assert "All members taking part" not in member_client.get(passage_path).text
     assert submit(staff, rules_url, shared="never").status_code == 422
     submit(staff, rules_url, shared="moderated", named="y")
-    saved_rules = db.read(policy.get_discussion_rules, scenario.staff, campaign_id=scenario.campaign_id)
+    saved_rules = db.read(
+        policy.get_discussion_rules, earlier_scenario.staff, campaign_id=earlier_scenario.campaign_id
+    )
     assert (saved_rules.shared, saved_rules.named) == (SharingMode.moderated, True)
     submit(
         member_client,
@@ -157,10 +169,10 @@ def test_moderated_contributions_are_shared_only_after_staff_approval(app, scena
         **{"en-text": "Everybodyswording.", "en-audience": "participants"},
     )
     (thread,), (proposal,) = (
-        db.read(read, scenario.staff, revision_id=get_latest_revision(scenario).id)
+        db.read(read, earlier_scenario.staff, revision_id=get_latest_revision(earlier_scenario).id)
         for read in (comments.list_threads, proposal_queries.list_proposals)
     )
-    other_client = client_of(app, get_signatory(scenario, 1))
+    other_client = client_of(app, get_signatory(earlier_scenario, 1))
     assert "For you all." not in other_client.get(passage_path).text
     for url in (f"/comments/{thread.id}/moderate", f"/proposals/{proposal.id}/moderate"):
         submit(staff, url, on=passage_path, back=passage_path, let="yes")
@@ -168,7 +180,7 @@ def test_moderated_contributions_are_shared_only_after_staff_approval(app, scena
     assert "For you all." in html
     assert "Everybodyswording" in html
     assert "Company 0" in html
-    assert get_signatory(scenario).person_name not in html
+    assert get_signatory(earlier_scenario).person_name not in html
     submit(
         staff,
         f"/comments/{thread.id}/moderate",
@@ -203,40 +215,56 @@ def test_discussion_email_has_subject_link_and_reason(app, outcome, language):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("languages", [("en",), ("en", "ja")])
-def test_accepted_proposal_mentions_other_languages_only_if_there_are_any(app, scenario, languages):
-    place, text = get_passage(scenario)
-    (proposal,) = propose(scenario, edits.make_rewording(place, text, "We ask for an answer."))
-    copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
+def test_accepted_proposal_mentions_other_languages_only_if_there_are_any(app, earlier_scenario, languages):
+    place, text = get_passage(earlier_scenario)
+    (proposal,) = propose(earlier_scenario, edits.make_rewording(place, text, "We ask for an answer."))
+    copy = db.read(
+        working_copy.get_working_copy, earlier_scenario.staff, letter_id=earlier_scenario.letter_id
+    )
     kwargs = {"sources": {code: code for code in languages}, "versions": {c: copy[c].version for c in copy}}
-    db.run(working_copy.set_languages, scenario.staff, letter_id=scenario.letter_id, prevails="en", **kwargs)
-    staff = client_of(app, scenario.staff)
-    submit(staff, f"/proposals/{proposal.id}/accept", on=passage_url(scenario), back=passage_url(scenario))
-    page = staff.get(passage_url(scenario)).text
+    db.run(
+        working_copy.set_languages,
+        earlier_scenario.staff,
+        letter_id=earlier_scenario.letter_id,
+        prevails="en",
+        **kwargs,
+    )
+    staff = client_of(app, earlier_scenario.staff)
+    submit(
+        staff,
+        f"/proposals/{proposal.id}/accept",
+        on=passage_url(earlier_scenario),
+        back=passage_url(earlier_scenario),
+    )
+    page = staff.get(passage_url(earlier_scenario)).text
     assert "Draft updated." in page
     assert ("the same change is needed in Japanese" in page) == (len(languages) > 1)
-    assert "the same change" not in client_of(app, get_signatory(scenario)).get(passage_url(scenario)).text
+    assert (
+        "the same change"
+        not in client_of(app, get_signatory(earlier_scenario)).get(passage_url(earlier_scenario)).text
+    )
 
 
-def test_reminder_keeps_the_accepted_proposal_in_place_until_it_is_translated(app, scenario):
-    (first,) = propose(scenario, rewording(scenario))
-    propose(scenario, rewording(scenario, "We await an answer."))
-    db.run(decisions.accept_proposal, scenario.staff, proposal_id=first.id)
-    staff = client_of(app, scenario.staff)
-    page = lxml.html.fromstring(staff.get(comments_url(scenario)).text)
+def test_reminder_keeps_the_accepted_proposal_in_place_until_it_is_translated(app, earlier_scenario):
+    (first,) = propose(earlier_scenario, rewording(earlier_scenario))
+    propose(earlier_scenario, rewording(earlier_scenario, "We await an answer."))
+    db.run(decisions.accept_proposal, earlier_scenario.staff, proposal_id=first.id)
+    staff = client_of(app, earlier_scenario.staff)
+    page = lxml.html.fromstring(staff.get(comments_url(earlier_scenario)).text)
     (link,) = page.xpath("//*[@id='item-1']//a[.='Edit the Japanese text']/@href")
     assert f'id="{link.partition("#")[2]}"' in staff.get(link).text
-    edit_working_copy(scenario, rewording(scenario, "ご回答を求めます。", "ja"), "ja")
-    assert "Edit the Japanese text" not in staff.get(comments_url(scenario)).text
+    edit_working_copy(earlier_scenario, rewording(earlier_scenario, "ご回答を求めます。", "ja"), "ja")
+    assert "Edit the Japanese text" not in staff.get(comments_url(earlier_scenario)).text
 
 
 @pytest.mark.parametrize("kind", ["reword", "move", "reword before a correction"])
-def test_discarding_changes_reopens_the_accepted_proposal(scenario, kind):
-    staff, letter, change = scenario.staff, scenario.letter_id, rewording(scenario)
+def test_discarding_changes_reopens_the_accepted_proposal(earlier_scenario, kind):
+    staff, letter, change = earlier_scenario.staff, earlier_scenario.letter_id, rewording(earlier_scenario)
     document = db.read(working_copy.parse_working_copy, staff, letter_id=letter)
     if kind == "move":
         last = document.sections["en"][-1]
         change = TextChange(ChangeKind.move, change.location, behind=(last.id, last.blocks[-1].id))
-    (proposal,) = propose(scenario, change)
+    (proposal,) = propose(earlier_scenario, change)
     db.run(decisions.accept_proposal, staff, proposal_id=proposal.id)
     if "correction" in kind:
         corrected = replace(document, subject={**document.subject, "en": "A corrected subject"})
@@ -244,25 +272,27 @@ def test_discarding_changes_reopens_the_accepted_proposal(scenario, kind):
         db.run(publish_editorial_revision, later, letter_id=letter, document=corrected, note="A typo.")
     shown = db.read(working_copy.parse_working_copy, staff, letter_id=letter).digest
     db.run(discard_edit, staff, letter_id=letter, expected_digest=shown)
-    assert [one.state for one in list_proposals(scenario)] == ["open"]
+    assert [one.state for one in list_proposals(earlier_scenario)] == ["open"]
 
 
 @pytest.mark.variation
-def test_paragraph_is_titled_by_its_opening_words(app, scenario):
-    post_comment(scenario, get_signatory(scenario))
-    staff, opening = client_of(app, scenario.staff), get_passage(scenario)[1][:20]
-    page = lxml.html.fromstring(staff.get(passage_url(scenario)).text)
+def test_paragraph_is_titled_by_its_opening_words(app, earlier_scenario):
+    post_comment(earlier_scenario, get_signatory(earlier_scenario))
+    staff, opening = client_of(app, earlier_scenario.staff), get_passage(earlier_scenario)[1][:20]
+    page = lxml.html.fromstring(staff.get(passage_url(earlier_scenario)).text)
     assert opening in page.findtext(".//h1")
-    page = lxml.html.fromstring(staff.get(comments_url(scenario)).text)
-    assert opening in page.findtext(f".//a[@href='{passage_url(scenario)}']")
+    page = lxml.html.fromstring(staff.get(comments_url(earlier_scenario)).text)
+    assert opening in page.findtext(f".//a[@href='{passage_url(earlier_scenario)}']")
 
 
-def test_proposals_in_both_languages_are_submitted_together(app, scenario):
-    path, texts = passage_url(scenario), {"en-text": "Shorter.", "ja-text": "短くします。"}
-    submit(client_of(app, get_signatory(scenario)), f"{path}/proposals/ja", on=path, **texts)
-    assert {proposal.after for proposal in list_proposals(scenario)} == set(texts.values())
+def test_proposals_in_both_languages_are_submitted_together(app, earlier_scenario):
+    path, texts = passage_url(earlier_scenario), {"en-text": "Shorter.", "ja-text": "短くします。"}
+    submit(client_of(app, get_signatory(earlier_scenario)), f"{path}/proposals/ja", on=path, **texts)
+    assert {proposal.after for proposal in list_proposals(earlier_scenario)} == set(texts.values())
 
 
-def test_only_revision_is_headed_letter(app, scenario):
-    page = client_of(app, scenario.staff).get(f"/revisions/{get_latest_revision(scenario).id}")
+def test_only_revision_is_headed_letter(app, earlier_scenario):
+    page = client_of(app, earlier_scenario.staff).get(
+        f"/revisions/{get_latest_revision(earlier_scenario).id}"
+    )
     assert lxml.html.fromstring(page.text).findtext(".//h1") == "Letter"

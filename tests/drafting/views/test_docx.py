@@ -7,7 +7,6 @@ from unittest.mock import patch
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
-from flask import Flask
 
 from portal import db
 from portal.core.actor import system_actor
@@ -27,19 +26,16 @@ from portal.drafting.visibility import SharingMode
 from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.pending_uploads import PendingUploadStore
 from portal.lib.storage.store import FileStore
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_of, submit
-from tests.conftest import make_actor
-from tests.drafting.docx.word_editor import WordSimulator, read_part, repack_docx
 from tests.drafting.docx.word_letter import make_image
-from tests.signoffs.scenario import DUE, LATER, SignoffScenario, build_scenario
+from tests.support.actors import make_actor
+from tests.support.app import client_of, submit
+from tests.support.drafting.word_editor import WordSimulator, read_part, repack_docx
+from tests.support.html_checks import page, text_of
+from tests.support.scenario import DUE, LATER
 from tests.support.scenarios.comments import set_sharing
 from tests.support.scenarios.shared_draft import read_form
 
-
-@pytest.fixture
-def scenario(app: Flask) -> SignoffScenario:
-    return build_scenario(2)
+pytestmark = pytest.mark.scenario(count=2, stub_lists=False)
 
 
 @pytest.fixture

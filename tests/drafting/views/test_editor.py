@@ -14,19 +14,16 @@ from portal.core.permissions import Role
 from portal.drafting import working_copy
 from portal.identity.people.service import create_person
 from portal.web.form_recovery import capture_form
-from tests.application.html_checks import ValidatingClient, page, text_of
-from tests.application.small_app import client_of, client_with_new_seat
-from tests.conftest import make_actor
-from tests.signoffs.scenario import SignoffScenario, build_scenario
+from tests.support.actors import make_actor
+from tests.support.app import client_of, client_with_new_seat
+from tests.support.html_checks import ValidatingClient, page, text_of
+from tests.support.scenario import SignoffScenario
 from tests.support.scenarios.editor_form import get_form_fields, get_saved_texts
 from tests.support.scenarios.shared_draft import SharedDraft
 
+pytestmark = pytest.mark.scenario(count=2, stub_lists=False)
+
 AUTOSAVE_HEADERS = {"HX-Request": "true"}
-
-
-@pytest.fixture
-def scenario(app: Flask) -> SignoffScenario:
-    return build_scenario(2)
 
 
 def get_save_status(html: str) -> str:

@@ -20,17 +20,13 @@ from portal.lib.pdf.images import describe_image
 from portal.ops.backup.file_refs import list_referenced_digests, list_required_digests
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.pdf import render_receipt_pdf
-from tests.application.small_app import client_of
-from tests.lib.pdf.poppler import extract_pdf_text
-from tests.signoffs.scenario import build_scenario
+from tests.support.app import client_of
 from tests.support.drafting.images import list_image_urls
+from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.scenarios.editor_form import get_form_fields, get_saved_texts
 from tests.support.scenarios.images import make_image
 
-
-@pytest.fixture
-def scenario(app):
-    return build_scenario(2)
+pytestmark = pytest.mark.scenario(count=2, stub_lists=False)
 
 
 def store(app, scenario, colour):

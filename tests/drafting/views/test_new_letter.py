@@ -20,16 +20,12 @@ from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
 from portal.drafting.prosemirror import EditorMode, source_to_json
 from portal.drafting.visibility import Audience
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_of, submit
-from tests.drafting.letters import ENGLISH, GERMAN, export_to_word, import_document
-from tests.signoffs.scenario import build_scenario
+from tests.support.app import client_of, submit
+from tests.support.drafting.letters import ENGLISH, GERMAN, export_to_word, import_document
+from tests.support.html_checks import page, text_of
 from tests.support.scenarios.editor_form import get_form_fields
 
-
-@pytest.fixture
-def scenario(app):
-    return build_scenario(2)
+pytestmark = pytest.mark.scenario(count=2, stub_lists=False)
 
 
 @pytest.fixture

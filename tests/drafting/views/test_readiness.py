@@ -7,17 +7,12 @@ from portal import db
 from portal.core.errors import Conflict
 from portal.drafting import working_copy
 from portal.drafting.antitrust import holds
-from tests.application.html_checks import ValidatingClient, page, text_of
-from tests.application.small_app import client_of
-from tests.signoffs.scenario import SignoffScenario, build_scenario
+from tests.support.app import client_of
+from tests.support.html_checks import ValidatingClient, page, text_of
+from tests.support.scenario import SignoffScenario
 from tests.support.scenarios.editor_form import get_form_fields
 
-pytestmark = pytest.mark.variation
-
-
-@pytest.fixture
-def scenario(app: Flask) -> SignoffScenario:
-    return build_scenario(1)
+pytestmark = [pytest.mark.variation, pytest.mark.scenario(count=1, stub_lists=False)]
 
 
 def replace_in_draft(scenario: SignoffScenario, old: str, new: str) -> None:

@@ -9,19 +9,14 @@ from flask import Flask
 from portal import db
 from portal.drafting import service as drafting
 from portal.signoffs.rounds.closing import cancel_round
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_of
-from tests.lib.pdf.poppler import extract_pdf_pages
-from tests.signoffs.scenario import DUE, LATER, SignoffScenario, build_scenario
+from tests.support.app import client_of
+from tests.support.html_checks import page, text_of
+from tests.support.pdf.poppler import extract_pdf_pages
+from tests.support.scenario import DUE, LATER, SignoffScenario
 
-pytestmark = pytest.mark.variation
+pytestmark = [pytest.mark.variation, pytest.mark.scenario(count=2, stub_lists=False)]
 
 SINCE = "View changes since your company signed"
-
-
-@pytest.fixture
-def scenario(app: Flask) -> SignoffScenario:
-    return build_scenario(2)
 
 
 def move_paragraph_and_deadline(code: str, text: str) -> str:

@@ -5,9 +5,9 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.drafting.imports.reader import import_file
-from tests.drafting.docx.word_editor import WordSimulator
-from tests.drafting.letters import export_to_word
-from tests.signoffs.scenario import build_scenario
+from tests.support.drafting.letters import export_to_word
+from tests.support.drafting.word_editor import WordSimulator
+from tests.support.scenario import build_scenario
 from tests.support.scenarios.shared_draft import SharedDraft
 
 FEES, ARCHIVES = "We ask you to defer the fees until June.", "They would close 12 archives."

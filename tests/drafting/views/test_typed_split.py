@@ -6,7 +6,7 @@ import pytest
 
 from portal.document.plain_text import remove_ids
 from portal.drafting.prosemirror import EditorMode, source_to_json
-from tests.signoffs.scenario import build_scenario
+from tests.support.scenario import build_scenario
 from tests.support.scenarios.shared_draft import SharedDraft, read_form
 
 A, B, C, END = "We object to the fee.", "It is too high.", "Many will close.", "Please reply."

@@ -9,12 +9,8 @@ from portal.drafting.composition.brief import MAX_BYTES
 from portal.drafting.wizard import service as wizard
 from portal.drafting.wizard.service import StaleStepError
 from portal.drafting.wizard.steps import WizardStep
-from tests.signoffs.scenario import build_scenario
 
-
-@pytest.fixture
-def scenario(database):
-    return build_scenario(2)
+pytestmark = pytest.mark.scenario(count=2, stub_lists=False)
 
 
 def get_state(scenario):

@@ -21,7 +21,6 @@ from portal.jobs.models import Job
 from portal.members.invitations.service import create_first_administrator
 from portal.members.seats.service import add_seat
 from portal.notifications.models import Message
-from tests.conftest import make_actor
 from tests.identity.accounts import (
     NEW_PASSWORD,
     PASSWORD,
@@ -32,10 +31,11 @@ from tests.identity.accounts import (
     make_system_actor,
     request_reset_link,
     run_reset_jobs,
-    small_app,
     update_row,
 )
-from tests.identity.pages import PageValidator
+from tests.support.actors import make_actor
+from tests.support.app import create_test_app
+from tests.support.pages import PageValidator
 from tests.support.sessions import ensure_authenticator
 
 EMAIL = "aya@mizuki.example"
@@ -45,11 +45,6 @@ hostile = pytest.mark.hostile("reset")
 @pytest.fixture
 def user(database):
     return make_account()
-
-
-@pytest.fixture
-def app(user, tmp_path):
-    return small_app(tmp_path)
 
 
 @pytest.fixture
@@ -603,7 +598,7 @@ def test_reset_page_does_not_leak_token_through_referrer(app, browser):
 
 
 def test_reset_form_over_https_accepts_origin_only_referrer(user, tmp_path):
-    app = small_app(tmp_path, base_url="https://portal.alliance.example")
+    app = create_test_app(tmp_path, base_url="https://portal.alliance.example")
     https = {"base_url": "https://portal.alliance.example"}
     client = app.test_client()
     password_reset.request_password_reset(make_actor(person_id=None), email=EMAIL)

@@ -14,7 +14,7 @@ import pytest
 
 from portal.identity.models import Person
 from portal.identity.people import passwords
-from tests.identity.accounts import Browser, make_account, small_app, update_row
+from tests.identity.accounts import Browser, make_account, update_row
 from tests.support.sessions import ensure_authenticator
 from tests.support.tiers import SHORT_SOAK, SOAK
 
@@ -84,11 +84,6 @@ def report_spread(title: str, medians: dict[str, float]) -> float:
     summary = ", ".join(f"{case} {1000 * median:.1f}" for case, median in medians.items())
     print(f"\n{title}, median of {ATTEMPTS}: {summary} ms; they differ by {1000 * spread:.1f} ms")
     return spread
-
-
-@pytest.fixture
-def app(database, tmp_path):
-    return small_app(tmp_path)
 
 
 @pytest.mark.asvs("6.3.8")

@@ -22,9 +22,10 @@ from portal.identity.people.credentials import has_password_or_passkey
 from portal.identity.people.service import create_person
 from portal.members.seats.service import add_seat
 from portal.notifications import mailer
-from tests.conftest import make_actor
 from tests.identity.mfa.authenticator import SoftwareAuthenticator
-from tests.identity.pages import Browser, small_app
+from tests.support.actors import make_actor
+from tests.support.app import create_test_app
+from tests.support.pages import Browser
 from tests.support.sessions import restore_step_up
 
 pytestmark = pytest.mark.both_databases
@@ -36,7 +37,7 @@ EXPLANATION = f"Your passkey was created for {OLD_HOST} and does not work at thi
 
 @pytest.fixture
 def browser(database, tmp_path):
-    return Browser(small_app(tmp_path))
+    return Browser(create_test_app(tmp_path))
 
 
 @pytest.fixture

@@ -11,8 +11,9 @@ from portal.identity.people.service import create_person
 from portal.members.registry.service import create_member, find_association, set_association
 from portal.members.registry.validation import member_row
 from portal.members.seats.service import add_seat, end_seat
-from tests.identity.pages import Browser, small_app
-from tests.members.conftest import ASSOCIATION, PASSWORD
+from tests.support.app import create_test_app
+from tests.support.members.factories import ASSOCIATION, PASSWORD
+from tests.support.pages import Browser
 from tests.support.sessions import client_for
 
 EMAIL = "reader@mizuki.example"
@@ -32,8 +33,8 @@ def require_second_factor(required: bool) -> None:
 
 
 @pytest.fixture
-def app(database, tmp_path):
-    application = small_app(tmp_path)
+def viewer_app(database, tmp_path):
+    application = create_test_app(tmp_path)
     require_second_factor(False)
     row = member_row({"name_en": "Mizuki Music Inc.", "category": "music", "country": "JP"})
     member = db.run(create_member, make_system_actor(), row=row)
@@ -46,9 +47,9 @@ def app(database, tmp_path):
 
 
 @pytest.fixture
-def browser(app):
+def browser(viewer_app):
     """A signed-in viewer, whose role requires only one factor."""
-    viewer = Browser(app)
+    viewer = Browser(viewer_app)
     viewer.post("/sign-in", email=EMAIL, password=PASSWORD)
     return viewer
 
@@ -84,9 +85,9 @@ def test_viewer_needs_no_second_factor_when_setting_is_off(browser):
     browser.get("/search")
 
 
-def test_last_second_factor_cannot_be_removed_while_required_for_all(app):
-    browser = Browser(app)
-    browser.client = client_for(app, app.seat.person_id, app.seat.id)
+def test_last_second_factor_cannot_be_removed_while_required_for_all(viewer_app):
+    browser = Browser(viewer_app)
+    browser.client = client_for(viewer_app, viewer_app.seat.person_id, viewer_app.seat.id)
     browser.set_up_second_factor()
     require_second_factor(True)
     text = browser.post("/account/app/remove", 409, page="/account")
@@ -96,21 +97,21 @@ def test_last_second_factor_cannot_be_removed_while_required_for_all(app):
 
 
 @pytest.mark.variation
-def test_user_without_seat_is_not_prompted_for_second_factor(app):
+def test_user_without_seat_is_not_prompted_for_second_factor(viewer_app):
     require_second_factor(True)
-    db.run(end_seat, make_system_actor(), seat_id=app.seat.id)
-    browser = Browser(app)
+    db.run(end_seat, make_system_actor(), seat_id=viewer_app.seat.id)
+    browser = Browser(viewer_app)
     browser.post("/sign-in", email=EMAIL, password=PASSWORD)
     # The redirect leads to the seat chooser instead of second-factor enrolment.
     assert browser.where("/search").startswith("/seats")
 
 
-def test_administrator_toggles_second_factor_requirement_on_association_page(app):
+def test_administrator_toggles_second_factor_requirement_on_association_page(viewer_app):
     person = db.run(create_person, make_system_actor(), email="s@a.example", name="S", language="en")
     roles = [Role.administrator, Role.case_manager]
     seat = db.run(add_seat, make_system_actor(), person_id=person.id, member_id=None, roles=roles)
-    staff = Browser(app)
-    staff.client = client_for(app, person.id, seat.id)
+    staff = Browser(viewer_app)
+    staff.client = client_for(viewer_app, person.id, seat.id)
     text = staff.get("/settings/rules")
     assert "Staff and officers must always use" in text
     form_version = text.split('name="shown"')[1].split('value="')[1].split('"')[0]

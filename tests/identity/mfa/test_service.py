@@ -28,8 +28,8 @@ from portal.identity.sessions import SessionGrant, load_session, open_session
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
-from tests.conftest import make_actor
 from tests.identity.mfa.authenticator import PRESENT, SoftwareAuthenticator, flip_response_bit
+from tests.support.actors import make_actor
 
 AT = datetime(2026, 11, 26, 9, 0, 10, tzinfo=UTC)
 EMAIL, PASSWORD = "aya@mizuki.example", "paper boats under the bridge"

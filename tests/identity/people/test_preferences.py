@@ -16,8 +16,9 @@ from portal.members.registry.service import set_association
 from portal.members.seats.service import add_seat
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
-from tests.conftest import make_actor
-from tests.identity.pages import Browser, small_app
+from tests.support.actors import make_actor
+from tests.support.app import create_test_app
+from tests.support.pages import Browser
 
 PASSWORD = "four ginkgo leaves on my desk"
 EMAIL = "aya@mizuki.example"
@@ -38,7 +39,7 @@ def person(database):
 
 @pytest.fixture
 def browser(person, tmp_path):
-    return Browser(small_app(tmp_path))
+    return Browser(create_test_app(tmp_path))
 
 
 @pytest.fixture

@@ -9,13 +9,10 @@ from urllib.request import HTTPCookieProcessor, HTTPRedirectHandler, Request, bu
 import pytest
 
 from portal.identity.sso.diagnostics import probe_provider
-from tests.identity.pages import Browser
-from tests.identity.sso.world import TOKEN, SsoWorld, count_sign_in_rows
+from tests.support.pages import Browser
 from tests.support.scenarios.sso_flow import PASSWORD, signed_in
 from tests.support.servers import launch_browser
-from tests.support.sso.certified import portal
-
-__all__ = ["portal"]
+from tests.support.sso.world import TOKEN, SsoWorld, count_sign_in_rows
 
 
 class _NoRedirects(HTTPRedirectHandler):
@@ -73,12 +70,14 @@ def link_account(world: SsoWorld, login: str) -> None:
 
 
 @pytest.mark.integration
-def test_connection_test_passes_for_certified_provider(portal: SsoWorld) -> None:
+def test_connection_test_passes_for_certified_provider(certified_portal: SsoWorld) -> None:
     from datetime import UTC, datetime
 
     from portal.core.actor import system_actor
 
-    result = probe_provider(system_actor(datetime.now(UTC)), provider_id=portal.provider, setup=portal.setup)
+    result = probe_provider(
+        system_actor(datetime.now(UTC)), provider_id=certified_portal.provider, setup=certified_portal.setup
+    )
     assert result.problems == ()
     assert result.keys >= 1
     assert result.metadata is not None
@@ -86,21 +85,23 @@ def test_connection_test_passes_for_certified_provider(portal: SsoWorld) -> None
 
 
 @pytest.mark.integration
-def test_linked_user_signs_in_through_certified_provider(portal: SsoWorld) -> None:
-    link_account(portal, "mina")
-    browser = Browser(portal.app)  # type: ignore[attr-defined]
-    start = browser.where(f"/oidc/{portal.provider}/start?next=/account")
-    assert complete_flow(portal, browser, start, "mina")[:2] == (303, "/account")
+def test_linked_user_signs_in_through_certified_provider(certified_portal: SsoWorld) -> None:
+    link_account(certified_portal, "mina")
+    browser = Browser(certified_portal.app)  # type: ignore[attr-defined]
+    start = browser.where(f"/oidc/{certified_portal.provider}/start?next=/account")
+    assert complete_flow(certified_portal, browser, start, "mina")[:2] == (303, "/account")
     assert "aya@mizuki.example" in browser.get("/account")
 
 
 @pytest.mark.integration
-def test_certified_provider_user_cannot_sign_in_without_link(portal: SsoWorld) -> None:
+def test_certified_provider_user_cannot_sign_in_without_link(certified_portal: SsoWorld) -> None:
     """mina@mizuki.example has a portal account and is verified at the provider, but that is not enough."""
-    browser = Browser(portal.app)  # type: ignore[attr-defined]
-    status, _, text = complete_flow(portal, browser, browser.where(f"/oidc/{portal.provider}/start"), "mina")
+    browser = Browser(certified_portal.app)  # type: ignore[attr-defined]
+    status, _, text = complete_flow(
+        certified_portal, browser, browser.where(f"/oidc/{certified_portal.provider}/start"), "mina"
+    )
     assert (status, "unknown" in text) == (403, True)
-    assert count_sign_in_rows() == portal.before
+    assert count_sign_in_rows() == certified_portal.before
 
 
 @pytest.mark.integration
@@ -113,32 +114,32 @@ def test_certified_provider_user_cannot_sign_in_without_link(portal: SsoWorld) -
     ],
 )
 def test_certified_provider_user_cannot_accept_mismatched_invitation(
-    portal: SsoWorld, login: str, invited: str, reason: str
+    certified_portal: SsoWorld, login: str, invited: str, reason: str
 ) -> None:
-    portal.invite(invited)
-    browser = Browser(portal.app)  # type: ignore[attr-defined]
-    start = browser.where(f"/oidc/{portal.provider}/start?invitation={TOKEN}")
-    status, _, text = complete_flow(portal, browser, start, login)
+    certified_portal.invite(invited)
+    browser = Browser(certified_portal.app)  # type: ignore[attr-defined]
+    start = browser.where(f"/oidc/{certified_portal.provider}/start?invitation={TOKEN}")
+    status, _, text = complete_flow(certified_portal, browser, start, login)
     assert (status, reason in text) == (403, True)
-    assert count_sign_in_rows() == portal.before
+    assert count_sign_in_rows() == certified_portal.before
 
 
 @pytest.mark.browser
-def test_invitation_is_accepted_through_certified_provider_in_chromium(portal: SsoWorld) -> None:
+def test_invitation_is_accepted_through_certified_provider_in_chromium(certified_portal: SsoWorld) -> None:
     """From the emailed link to the portal, the user types only the provider's credentials."""
-    portal.update("DELETE FROM seat WHERE person_id = :id", id=portal.mina)
-    portal.update("DELETE FROM person WHERE id = :id", id=portal.mina)
-    portal.invite("mina@mizuki.example")
+    certified_portal.update("DELETE FROM seat WHERE person_id = :id", id=certified_portal.mina)
+    certified_portal.update("DELETE FROM person WHERE id = :id", id=certified_portal.mina)
+    certified_portal.invite("mina@mizuki.example")
     with launch_browser() as chromium:
         page = chromium.new_page()
-        page.goto(f"{portal.url}/invitation/{TOKEN}")  # type: ignore[attr-defined]
+        page.goto(f"{certified_portal.url}/invitation/{TOKEN}")  # type: ignore[attr-defined]
         page.locator("main a[href*='/start']").click()
         page.fill("input[name=login]", "mina")
         page.fill("input[name=password]", "x")
         page.click("button[type=submit]")
         page.click("button[type=submit]")
-        page.wait_for_url(f"{portal.url}/**")  # type: ignore[attr-defined]
-        page.goto(f"{portal.url}/account")  # type: ignore[attr-defined]
+        page.wait_for_url(f"{certified_portal.url}/**")  # type: ignore[attr-defined]
+        page.goto(f"{certified_portal.url}/account")  # type: ignore[attr-defined]
         assert "mina@mizuki.example" in page.content()
     after = count_sign_in_rows()
     assert after["accepted"] == 1

@@ -16,7 +16,7 @@ from portal.identity.sso import discovery
 from portal.identity.sso.errors import REASONS, OidcError
 from portal.identity.sso.login import start_sso_link
 from portal.members.invitations.answers import SsoRegistryAdapter
-from tests.identity.sso.mock_provider import (
+from tests.support.sso.mock_provider import (
     CLIENT,
     SECRET,
     ProviderFaults,
@@ -27,8 +27,8 @@ from tests.identity.sso.mock_provider import (
     run_mock_provider,
     to_public_jwk,
 )
-from tests.identity.sso.world import BROWSER, SsoWorld, count_sign_in_rows, make_anonymous_actor
 from tests.support.sso.tampering import with_callback, with_claims, with_token_response
+from tests.support.sso.world import BROWSER, SsoWorld, count_sign_in_rows, make_anonymous_actor
 from tests.support.tiers import PATIENCE
 
 NOW = lambda: int(time.time())  # noqa: E731 - read at each use
@@ -692,7 +692,7 @@ def test_sso_session_cannot_switch_to_seat_at_another_member(world: SsoWorld) ->
     from portal import db
     from portal.core.errors import Forbidden
     from portal.members.seats.service import choose_seat
-    from tests.application.rows import insert
+    from tests.support.rows import insert
 
     db.run(
         lambda session, _actor: insert(

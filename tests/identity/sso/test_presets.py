@@ -11,15 +11,13 @@ from portal.core.errors import ValidationError
 from portal.identity.sso import discovery, presets
 from portal.identity.sso.diagnostics import ProviderTestResult, probe_provider
 from portal.identity.sso.providers import disable_provider
-from tests.identity.pages import Browser
-from tests.identity.sso.mock_provider import ProviderFaults
 from tests.identity.sso.vendors import TENANT, Entra, Google, Keycloak, Okta, Vendor
-from tests.identity.sso.world import SsoWorld, count_sign_in_rows
+from tests.support.pages import Browser
 from tests.support.scenarios.sso_flow import administrator, finish_flow, start_flow
-from tests.support.scenarios.sso_flow import world as pages
+from tests.support.sso.mock_provider import ProviderFaults
 from tests.support.sso.step_up import age_sessions, assert_rejected, reauthenticate, signed_in
+from tests.support.sso.world import SsoWorld, count_sign_in_rows
 
-__all__ = ["pages"]
 VENDORS = {Entra: presets.ENTRA, Google: presets.GOOGLE, Okta: presets.OKTA, Keycloak: presets.KEYCLOAK}
 
 
@@ -139,15 +137,17 @@ def test_google_max_age_is_enforced_and_fails_connection_test(sqlite_world, use_
     assert "Google cannot ask" in list_problems(sqlite_world)
 
 
-def test_google_user_is_offered_another_way_to_confirm_identity(pages, use_vendor) -> None:
-    accept(pages, use_vendor(pages, Google))
-    browser = Browser(pages.app)
-    assert finish_flow(pages, browser, start_flow(browser, f"/oidc/{pages.provider}/start"))[0] == 303
+def test_google_user_is_offered_another_way_to_confirm_identity(sso_portal, use_vendor) -> None:
+    accept(sso_portal, use_vendor(sso_portal, Google))
+    browser = Browser(sso_portal.app)
+    assert (
+        finish_flow(sso_portal, browser, start_flow(browser, f"/oidc/{sso_portal.provider}/start"))[0] == 303
+    )
     with browser.client.session_transaction() as cookie:
         cookie["language"] = "en"
     age_sessions()
-    assert "set up a passkey" in browser.get(f"/oidc/{pages.provider}/again", 403)
-    assert browser.client.head(f"/oidc/{pages.provider}/again").status_code == 403
+    assert "set up a passkey" in browser.get(f"/oidc/{sso_portal.provider}/again", 403)
+    assert browser.client.head(f"/oidc/{sso_portal.provider}/again").status_code == 403
     page = browser.get("/account/second-factor")
     assert ("/again" in page, "Sign out, sign back in" in page) == (False, True)
 
@@ -206,11 +206,11 @@ def test_connection_test_reports_missing_claims_bad_endpoint_and_disabled_provid
     assert "disabled" in list_problems(sqlite_world)
 
 
-def test_provider_pages_show_vendor_setup_steps(pages, use_vendor) -> None:
-    use_vendor(pages, Keycloak)
-    browser = administrator(pages)
-    page = browser.get(f"/members/{pages.member}/sign-in/new")
+def test_provider_pages_show_vendor_setup_steps(sso_portal, use_vendor) -> None:
+    use_vendor(sso_portal, Keycloak)
+    browser = administrator(sso_portal)
+    page = browser.get(f"/members/{sso_portal.member}/sign-in/new")
     assert all(preset.issuer_example in page for preset in presets.PRESETS)
-    page = browser.post(f"/oidc-providers/{pages.provider}", 200, do="ask")
-    for text in ("Standard flow", "off by default", f"/oidc/{pages.provider}/callback"):
+    page = browser.post(f"/oidc-providers/{sso_portal.provider}", 200, do="ask")
+    for text in ("Standard flow", "off by default", f"/oidc/{sso_portal.provider}/callback"):
         assert text in page

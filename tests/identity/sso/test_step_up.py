@@ -16,11 +16,9 @@ from portal.identity.mfa.service import store_recovery_codes
 from portal.identity.mfa.totp import new_recovery_codes
 from portal.identity.models import Passkey
 from portal.identity.sessions import load_session
-from tests.identity.pages import Browser
-from tests.identity.sso.mock_provider import ProviderFaults
-from tests.identity.sso.world import make_anonymous_actor
+from tests.support.pages import Browser
 from tests.support.scenarios.sso_flow import finish_flow, start_flow
-from tests.support.scenarios.sso_flow import world as pages
+from tests.support.sso.mock_provider import ProviderFaults
 from tests.support.sso.step_up import (
     age_sessions,
     assert_rejected,
@@ -29,8 +27,7 @@ from tests.support.sso.step_up import (
     signed_in,
     start_reauthentication,
 )
-
-__all__ = ["pages"]
+from tests.support.sso.world import make_anonymous_actor
 
 
 @pytest.mark.variation
@@ -120,10 +117,12 @@ def test_reauthentication_requires_provider_that_started_session(world) -> None:
 
 
 @pytest.fixture
-def mina(pages) -> Browser:
+def mina(sso_portal) -> Browser:
     """A browser signed in with single sign-on, for a user with no password or second factor."""
-    browser = Browser(pages.app)
-    assert finish_flow(pages, browser, start_flow(browser, f"/oidc/{pages.provider}/start"))[0] == 303
+    browser = Browser(sso_portal.app)
+    assert (
+        finish_flow(sso_portal, browser, start_flow(browser, f"/oidc/{sso_portal.provider}/start"))[0] == 303
+    )
     with browser.client.session_transaction() as cookie:
         cookie["language"] = "en"
     return browser
@@ -137,7 +136,7 @@ def parse_form_fields(page: str) -> dict[str, str]:
 
 
 @pytest.mark.asvs("7.5.3")
-def test_sensitive_action_prompts_sso_user_to_enrol_factor_and_retains_form(pages, mina) -> None:
+def test_sensitive_action_prompts_sso_user_to_enrol_factor_and_retains_form(sso_portal, mina) -> None:
     from portal.identity.mfa import totp
 
     page = mina.get("/account/email")
@@ -157,13 +156,13 @@ def test_sensitive_action_prompts_sso_user_to_enrol_factor_and_retains_form(page
     assert "mina@new.mizuki.example" in prompt
 
 
-def test_sso_user_with_passkey_of_former_host_gives_recovery_code_then_enrols(pages, mina) -> None:
+def test_sso_user_with_passkey_of_former_host_gives_recovery_code_then_enrols(sso_portal, mina) -> None:
     codes = new_recovery_codes()
 
     def enrol(session, actor) -> None:
         passkey = Passkey(
             id=new_id(),
-            person_id=pages.mina,
+            person_id=sso_portal.mina,
             user_handle="handle",
             credential_id="credential",
             public_key=b"none",
@@ -175,7 +174,7 @@ def test_sso_user_with_passkey_of_former_host_gives_recovery_code_then_enrols(pa
             host="old.mizuki.example",
         )
         session.add(passkey)
-        store_recovery_codes(session, actor, person_id=pages.mina, recovery=codes)
+        store_recovery_codes(session, actor, person_id=sso_portal.mina, recovery=codes)
 
     db.run(enrol, make_anonymous_actor())
     prompt = mina.post("/account/email", 403, email="mina@new.mizuki.example")
@@ -184,7 +183,7 @@ def test_sso_user_with_passkey_of_former_host_gives_recovery_code_then_enrols(pa
     assert "Create passkey" in mina.post("/account/email", 403, email="mina@new.mizuki.example")
 
 
-def test_stale_sso_session_must_reauthenticate_before_enrolling_first_factor(pages, mina) -> None:
+def test_stale_sso_session_must_reauthenticate_before_enrolling_first_factor(sso_portal, mina) -> None:
     age_sessions()
     page = mina.get("/account/second-factor")
     assert "opens in a new tab" in page
@@ -195,7 +194,7 @@ def test_stale_sso_session_must_reauthenticate_before_enrolling_first_factor(pag
         == 422
     )
     link = unescape(re.search(r'href="(/oidc/[^"]+/again)"', page)[1])
-    status, location, _ = finish_flow(pages, mina, start_flow(mina, link))
+    status, location, _ = finish_flow(sso_portal, mina, start_flow(mina, link))
     assert (status, location) == (303, "/account")
     assert "You have signed in again" in mina.get(location)
     assert "opens in a new tab" not in mina.get("/account/second-factor")
@@ -204,15 +203,18 @@ def test_stale_sso_session_must_reauthenticate_before_enrolling_first_factor(pag
 
 @pytest.mark.variation
 @pytest.mark.hostile("oidc")
-def test_head_request_does_not_start_reauthentication(pages, mina) -> None:
-    response = mina.client.head(f"/oidc/{pages.provider}/again")
-    assert (response.status_code, response.headers["Location"]) == (303, pages.server.issuer + "/authorize")
+def test_head_request_does_not_start_reauthentication(sso_portal, mina) -> None:
+    response = mina.client.head(f"/oidc/{sso_portal.provider}/again")
+    assert (response.status_code, response.headers["Location"]) == (
+        303,
+        sso_portal.server.issuer + "/authorize",
+    )
 
 
 @pytest.mark.variation
-def test_password_session_is_not_offered_sso_reauthentication(pages) -> None:
+def test_password_session_is_not_offered_sso_reauthentication(sso_portal) -> None:
     from tests.support.scenarios.sso_flow import signed_in as by_password
 
-    browser = by_password(pages, pages.mina)
+    browser = by_password(sso_portal, sso_portal.mina)
     assert "opens in a new tab" not in browser.get("/account/second-factor")
-    browser.get(f"/oidc/{pages.provider}/again", 404)
+    browser.get(f"/oidc/{sso_portal.provider}/again", 404)

@@ -16,34 +16,25 @@ from portal.core.permissions import Role
 from portal.identity.people.service import create_person
 from portal.identity.sso.linked_accounts import unlink_account
 from portal.identity.sso.providers import build_sso_config, disable_provider
-from tests.application.rows import insert
-from tests.identity.pages import Browser
-from tests.identity.sso.mock_provider import ProviderFaults
-from tests.identity.sso.world import TOKEN, count_sign_in_rows
-from tests.support.scenarios.sso_flow import (
-    PASSWORD,
-    administrator,
-    finish_flow,
-    signed_in,
-    start_flow,
-    world,
-)
+from tests.support.pages import Browser
+from tests.support.rows import insert
+from tests.support.scenarios.sso_flow import PASSWORD, administrator, finish_flow, signed_in, start_flow
+from tests.support.sso.mock_provider import ProviderFaults
 from tests.support.sso.tampering import with_callback, with_claims, with_token_response
-
-__all__ = ["world"]  # fixtures
+from tests.support.sso.world import TOKEN, count_sign_in_rows
 
 
 @pytest.fixture
-def browser(world) -> Browser:
-    return Browser(world.app)
+def browser(sso_portal) -> Browser:
+    return Browser(sso_portal.app)
 
 
-def test_sso_sign_in_returns_user_to_requested_page(world, browser) -> None:
+def test_sso_sign_in_returns_user_to_requested_page(sso_portal, browser) -> None:
     page = browser.post("/oidc", 200, address="mina@mizuki.example", next="/account")
     link = unescape(re.search(r'href="(/oidc/[^"]+/start[^"]*)"', page)[1])
     auth_url = start_flow(browser, link)
-    assert auth_url.startswith(world.server.issuer + "/authorize?")
-    status, location, _ = finish_flow(world, browser, auth_url)
+    assert auth_url.startswith(sso_portal.server.issuer + "/authorize?")
+    status, location, _ = finish_flow(sso_portal, browser, auth_url)
     assert (status, location) == (303, "/account")
     assert "mina@mizuki.example" in browser.get("/account")
 
@@ -91,31 +82,31 @@ def test_provider_lookup_is_rate_limited(browser) -> None:
 @pytest.mark.parametrize(
     "target", ["https://evil.example/", "//evil.example", "/\\evil.example", "javascript:alert(1)"]
 )
-def test_sso_sign_in_ignores_external_redirect_target(world, browser, target) -> None:
-    auth_url = start_flow(browser, f"/oidc/{world.provider}/start?next={target}")
-    assert finish_flow(world, browser, auth_url)[:2] == (303, "/")
+def test_sso_sign_in_ignores_external_redirect_target(sso_portal, browser, target) -> None:
+    auth_url = start_flow(browser, f"/oidc/{sso_portal.provider}/start?next={target}")
+    assert finish_flow(sso_portal, browser, auth_url)[:2] == (303, "/")
 
 
 @pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @pytest.mark.parametrize("method", ["head", "post", "options"])
-def test_only_get_request_completes_sso_callback(world, browser, method) -> None:
+def test_only_get_request_completes_sso_callback(sso_portal, browser, method) -> None:
     """A link scanner or a cross-site form does not consume the state."""
-    params = world.server.authorize(start_flow(browser, f"/oidc/{world.provider}/start"))
-    path = f"/oidc/{world.provider}/callback"
+    params = sso_portal.server.authorize(start_flow(browser, f"/oidc/{sso_portal.provider}/start"))
+    path = f"/oidc/{sso_portal.provider}/callback"
     reply = getattr(browser.client, method)(path, query_string=params)
     assert reply.status_code == {"head": 403, "post": 405, "options": 200}[method]
     assert not reply.data or method != "head"
-    assert count_sign_in_rows() == world.before
+    assert count_sign_in_rows() == sso_portal.before
     assert browser.client.get(path, query_string=params).status_code == 303
 
 
 @pytest.mark.hostile("oidc")
-def test_head_request_does_not_start_sso_flow(world, browser) -> None:
+def test_head_request_does_not_start_sso_flow(sso_portal, browser) -> None:
     """It redirects to the provider without a state and sets no cookie."""
-    reply = browser.client.head(f"/oidc/{world.provider}/start")
+    reply = browser.client.head(f"/oidc/{sso_portal.provider}/start")
     assert (reply.status_code, reply.data) == (303, b"")
-    assert reply.headers["Location"] == world.server.issuer + "/authorize"
+    assert reply.headers["Location"] == sso_portal.server.issuer + "/authorize"
     assert "Set-Cookie" not in reply.headers
     with db.get_database().read.connect() as connection:
         assert connection.scalar(sa.text("SELECT count(*) FROM challenge WHERE kind = 'oidc'")) == 0
@@ -124,30 +115,32 @@ def test_head_request_does_not_start_sso_flow(world, browser) -> None:
 @pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @pytest.mark.parametrize("name", ["state", "code", "iss", "error"])
-def test_duplicate_callback_parameter_is_rejected(world, browser, name) -> None:
-    params = world.server.authorize(start_flow(browser, f"/oidc/{world.provider}/start"))
+def test_duplicate_callback_parameter_is_rejected(sso_portal, browser, name) -> None:
+    params = sso_portal.server.authorize(start_flow(browser, f"/oidc/{sso_portal.provider}/start"))
     pairs = [*params.items(), (name, "x"), (name, params.get(name, "y"))]
-    reply = browser.client.get(f"/oidc/{world.provider}/callback", query_string=pairs)
+    reply = browser.client.get(f"/oidc/{sso_portal.provider}/callback", query_string=pairs)
     assert reply.status_code == 403
     assert "parameters" in reply.text
 
 
 @pytest.mark.variation
 @pytest.mark.hostile("oidc")
-def test_callback_url_from_another_browser_does_not_sign_in(world, browser) -> None:
+def test_callback_url_from_another_browser_does_not_sign_in(sso_portal, browser) -> None:
     """Login CSRF: the victim's browser follows a link whose sign-in the attacker began."""
-    attacker = Browser(world.app)
-    params = world.server.authorize(start_flow(attacker, f"/oidc/{world.provider}/start"))
-    reply = browser.client.get(f"/oidc/{world.provider}/callback", query_string=params)
+    attacker = Browser(sso_portal.app)
+    params = sso_portal.server.authorize(start_flow(attacker, f"/oidc/{sso_portal.provider}/start"))
+    reply = browser.client.get(f"/oidc/{sso_portal.provider}/callback", query_string=params)
     assert reply.status_code == 403
     assert "/sign-in" in browser.where("/account")
 
 
 @pytest.mark.hostile("oidc")
-def test_provider_error_description_is_escaped_and_truncated(world, browser) -> None:
+def test_provider_error_description_is_escaped_and_truncated(sso_portal, browser) -> None:
     evil = "<script>alert(1)</script><img src=x>\x07\u202e" + "x" * 500
-    world.server.faults = with_callback(error="server_error", error_description=evil)
-    status, _, text = finish_flow(world, browser, start_flow(browser, f"/oidc/{world.provider}/start"))
+    sso_portal.server.faults = with_callback(error="server_error", error_description=evil)
+    status, _, text = finish_flow(
+        sso_portal, browser, start_flow(browser, f"/oidc/{sso_portal.provider}/start")
+    )
     assert status == 403
     assert "<script>alert" not in text
     assert "&lt;script&gt;" in text
@@ -159,19 +152,21 @@ def test_provider_error_description_is_escaped_and_truncated(world, browser) -> 
 
 @pytest.mark.variation
 @pytest.mark.hostile("oidc")
-def test_provider_error_description_is_hidden_if_state_is_invalid(world, browser) -> None:
+def test_provider_error_description_is_hidden_if_state_is_invalid(sso_portal, browser) -> None:
     """A crafted link must not put arbitrary text on the page."""
     reply = browser.client.get(
-        f"/oidc/{world.provider}/callback?error=x&error_description=Call+0120-000-000&state=s"
+        f"/oidc/{sso_portal.provider}/callback?error=x&error_description=Call+0120-000-000&state=s"
     )
     assert reply.status_code == 403
     assert "0120" not in reply.text.partition("<main")[2].partition("</main>")[0]
 
 
 @pytest.mark.variation
-def test_sso_error_page_tells_unlinked_user_how_to_link(world, browser) -> None:
-    world.server.faults = with_claims(sub="u-9")
-    status, _, text = finish_flow(world, browser, start_flow(browser, f"/oidc/{world.provider}/start"))
+def test_sso_error_page_tells_unlinked_user_how_to_link(sso_portal, browser) -> None:
+    sso_portal.server.faults = with_claims(sub="u-9")
+    status, _, text = finish_flow(
+        sso_portal, browser, start_flow(browser, f"/oidc/{sso_portal.provider}/start")
+    )
     assert status == 403
     assert "Sign in with your password, then link your company account" in unescape(text)
     assert "<h1>" in text
@@ -179,10 +174,12 @@ def test_sso_error_page_tells_unlinked_user_how_to_link(world, browser) -> None:
 
 @pytest.mark.variation
 @pytest.mark.asvs("V10.1.1")
-def test_oidc_tokens_and_secret_are_absent_from_pages_cookies_and_database(world, browser) -> None:
+def test_oidc_tokens_and_secret_are_absent_from_pages_cookies_and_database(sso_portal, browser) -> None:
     contents: list[str] = []
-    world.server.faults = with_token_response(access_token="at-very-secret")
-    status, _, text = finish_flow(world, browser, start_flow(browser, f"/oidc/{world.provider}/start"))
+    sso_portal.server.faults = with_token_response(access_token="at-very-secret")
+    status, _, text = finish_flow(
+        sso_portal, browser, start_flow(browser, f"/oidc/{sso_portal.provider}/start")
+    )
     assert status == 303
     contents.append(text + browser.client.get_cookie("rensho").value + browser.get("/account"))
     with db.get_database().read.connect() as connection:
@@ -196,37 +193,37 @@ def test_oidc_tokens_and_secret_are_absent_from_pages_cookies_and_database(world
 
 @pytest.mark.variation
 @pytest.mark.asvs("V7.2.4")
-def test_sso_sign_in_replaces_session_cookie(world, browser) -> None:
-    auth_url = start_flow(browser, f"/oidc/{world.provider}/start")
+def test_sso_sign_in_replaces_session_cookie(sso_portal, browser) -> None:
+    auth_url = start_flow(browser, f"/oidc/{sso_portal.provider}/start")
     before = browser.client.get_cookie("rensho").value
-    finish_flow(world, browser, auth_url)
+    finish_flow(sso_portal, browser, auth_url)
     assert browser.client.get_cookie("rensho").value != before
     with browser.client.session_transaction() as cookie:
         assert "oidc" not in cookie
 
 
-def test_signed_in_user_cannot_start_another_sso_sign_in(world) -> None:
-    browser = signed_in(world, world.aya)
-    assert browser.where(f"/oidc/{world.provider}/start?next=/account") == "/account"
-    assert browser.client.get(f"/oidc/{world.provider}/start?invitation=x").status_code == 403
+def test_signed_in_user_cannot_start_another_sso_sign_in(sso_portal) -> None:
+    browser = signed_in(sso_portal, sso_portal.aya)
+    assert browser.where(f"/oidc/{sso_portal.provider}/start?next=/account") == "/account"
+    assert browser.client.get(f"/oidc/{sso_portal.provider}/start?invitation=x").status_code == 403
 
 
 @pytest.mark.variation
-def test_unreachable_provider_shows_error_page(world, browser) -> None:
-    world.server.faults = ProviderFaults(status={"/.well-known/openid-configuration": 500})
-    text = browser.get(f"/oidc/{world.provider}/start", 403)
+def test_unreachable_provider_shows_error_page(sso_portal, browser) -> None:
+    sso_portal.server.faults = ProviderFaults(status={"/.well-known/openid-configuration": 500})
+    text = browser.get(f"/oidc/{sso_portal.provider}/start", 403)
     assert "unreachable" in text
 
 
 # --- invitations ----------------------------------------------------------------------------------
 
 
-def test_invitation_page_allows_accepting_with_sso(world, browser) -> None:
-    world.invite()
+def test_invitation_page_allows_accepting_with_sso(sso_portal, browser) -> None:
+    sso_portal.invite()
     page = browser.get(f"/invitation/{TOKEN}")
     link = unescape(re.search(r'href="(/oidc/[^"]+)"', page)[1])
-    world.server.faults = with_claims(sub="u-7", email="mina2@mizuki.example")
-    status, location, _ = finish_flow(world, browser, start_flow(browser, link))
+    sso_portal.server.faults = with_claims(sub="u-7", email="mina2@mizuki.example")
+    status, location, _ = finish_flow(sso_portal, browser, start_flow(browser, link))
     assert (status, location) == (303, "/")
     assert "mina2@mizuki.example" in browser.get("/account")
 
@@ -236,8 +233,8 @@ def test_invitation_page_allows_accepting_with_sso(world, browser) -> None:
     ("email", "member"),
     [("x@elsewhere.example", ""), ("x@mizuki.example", "other"), ("aya@mizuki.example", "")],
 )
-def test_invitation_page_omits_sso_if_invitee_cannot_use_it(world, browser, email, member) -> None:
-    world.invite(email, member=world.other if member else "")
+def test_invitation_page_omits_sso_if_invitee_cannot_use_it(sso_portal, browser, email, member) -> None:
+    sso_portal.invite(email, member=sso_portal.other if member else "")
     assert "/oidc/" not in browser.get(f"/invitation/{TOKEN}").partition("<main")[2]
 
 
@@ -245,20 +242,20 @@ def test_invitation_page_omits_sso_if_invitee_cannot_use_it(world, browser, emai
 
 
 @pytest.mark.integration
-def test_user_links_and_unlinks_company_account_with_step_up(world) -> None:
-    browser = signed_in(world, world.aya)
+def test_user_links_and_unlinks_company_account_with_step_up(sso_portal) -> None:
+    browser = signed_in(sso_portal, sso_portal.aya)
     page = "/account/company"
     assert "Link account" in browser.get(page)
-    link = f"/account/company/{world.provider}/link"
+    link = f"/account/company/{sso_portal.provider}/link"
     browser.post(link, 401, page=page)
     browser.post(link, 422, page=page, password="wrong")
     text = browser.post(link, 200, page=page, password=PASSWORD)
     auth_url = unescape(re.search(r'href="(http://127[^"]+)"', text)[1])
-    world.server.faults = with_claims(sub="u-5")
-    assert finish_flow(world, browser, auth_url)[:2] == (303, page)
+    sso_portal.server.faults = with_claims(sub="u-5")
+    assert finish_flow(sso_portal, browser, auth_url)[:2] == (303, page)
     unlink_path = re.search(r"/account/company/links/\w+/unlink", browser.get(page))[0]
-    sso_browser = Browser(world.app)
-    finish_flow(world, sso_browser, start_flow(sso_browser, f"/oidc/{world.provider}/start"))
+    sso_browser = Browser(sso_portal.app)
+    finish_flow(sso_portal, sso_browser, start_flow(sso_browser, f"/oidc/{sso_portal.provider}/start"))
     sso_browser.get("/account")
     browser.post(unlink_path, 401, page=page)
     assert browser.post(unlink_path, page=page, password=PASSWORD) == page
@@ -273,8 +270,8 @@ def test_user_links_and_unlinks_company_account_with_step_up(world) -> None:
 
 
 @pytest.mark.hostile("oidc")
-def test_user_cannot_unlink_another_users_company_account(world) -> None:
-    browser = signed_in(world, world.aya)
+def test_user_cannot_unlink_another_users_company_account(sso_portal) -> None:
+    browser = signed_in(sso_portal, sso_portal.aya)
     with db.get_database().read.connect() as connection:
         link_id = connection.scalar(sa.text("SELECT id FROM oidc_identity"))
     fields = {"csrf_token": browser.token("/account/company"), "password": PASSWORD}
@@ -283,12 +280,12 @@ def test_user_cannot_unlink_another_users_company_account(world) -> None:
 
 
 @pytest.mark.hostile("oidc")
-def test_only_sign_in_method_cannot_be_unlinked(world) -> None:
-    browser = Browser(world.app)
-    finish_flow(world, browser, start_flow(browser, f"/oidc/{world.provider}/start"))
+def test_only_sign_in_method_cannot_be_unlinked(sso_portal) -> None:
+    browser = Browser(sso_portal.app)
+    finish_flow(sso_portal, browser, start_flow(browser, f"/oidc/{sso_portal.provider}/start"))
     with db.get_database().read.connect() as connection:
         link_id = connection.scalar(sa.text("SELECT id FROM oidc_identity"))
-    actor = replace(world.signed_in(world.mina))
+    actor = replace(sso_portal.signed_in(sso_portal.mina))
     from portal.core.errors import Conflict
 
     with pytest.raises(Conflict):
@@ -299,13 +296,13 @@ def test_only_sign_in_method_cannot_be_unlinked(world) -> None:
 # --- provider administration ----------------------------------------------------------------------
 
 
-def test_administrator_adds_tests_edits_and_disables_provider(world) -> None:
-    browser = administrator(world)
-    assert "/sign-in" in browser.get(f"/members/{world.other}")
-    page = f"/members/{world.other}/sign-in/new"
+def test_administrator_adds_tests_edits_and_disables_provider(sso_portal) -> None:
+    browser = administrator(sso_portal)
+    assert "/sign-in" in browser.get(f"/members/{sso_portal.other}")
+    page = f"/members/{sso_portal.other}/sign-in/new"
     fields = {
         "name": "Hoshi",
-        "issuer": world.server.issuer,
+        "issuer": sso_portal.server.issuer,
         "client_id": "hoshi",
         "secret": "s" * 30,
         "domains": "hoshi.example\n@Hoshi-Music.example",
@@ -321,7 +318,7 @@ def test_administrator_adds_tests_edits_and_disables_provider(world) -> None:
     assert f"{provider_page.rpartition('/')[2]}/callback" in text
     assert "s" * 30 not in text
     assert "Only a real sign-in can confirm" in browser.post(provider_page, 200, do="ask")
-    world.server.faults = ProviderFaults(
+    sso_portal.server.faults = ProviderFaults(
         metadata=lambda fields: {**fields, "response_types_supported": [], "issuer": "https://other.example"}
     )
     text = browser.post(provider_page, 200, do="ask")
@@ -330,7 +327,7 @@ def test_administrator_adds_tests_edits_and_disables_provider(world) -> None:
     changed = {**fields, "name": "Hoshi Music", "secret": "", "domains": "hoshi.example", "max_age": ""}
     browser.post(provider_page, 401, do="save", **changed)
     assert browser.post(provider_page, do="save", password=PASSWORD, **changed) == provider_page
-    assert "Hoshi Music" in browser.get(f"/members/{world.other}/sign-in")
+    assert "Hoshi Music" in browser.get(f"/members/{sso_portal.other}/sign-in")
     browser.get("/association/sign-in")
     assert browser.post(provider_page, do="disable") == provider_page
     assert "Disabled since" in browser.get(provider_page)
@@ -338,12 +335,12 @@ def test_administrator_adds_tests_edits_and_disables_provider(world) -> None:
     assert "Disabled since" not in browser.get(provider_page)
 
 
-def test_disabling_provider_ends_sso_sessions_and_notifies_users(world, browser) -> None:
-    finish_flow(world, browser, start_flow(browser, f"/oidc/{world.provider}/start"))
+def test_disabling_provider_ends_sso_sessions_and_notifies_users(sso_portal, browser) -> None:
+    finish_flow(sso_portal, browser, start_flow(browser, f"/oidc/{sso_portal.provider}/start"))
     browser.get("/account")
-    by_password = signed_in(world, world.mina)
-    staff = administrator(world)
-    staff.post(f"/oidc-providers/{world.provider}", do="disable", password=PASSWORD)
+    by_password = signed_in(sso_portal, sso_portal.mina)
+    staff = administrator(sso_portal)
+    staff.post(f"/oidc-providers/{sso_portal.provider}", do="disable", password=PASSWORD)
     assert "/sign-in" in browser.where("/account")
     by_password.get("/account")
     with db.get_database().read.connect() as connection:
@@ -359,7 +356,7 @@ def test_disabling_provider_ends_sso_sessions_and_notifies_users(world, browser)
     [("case_manager", 200, 403), ("auditor", 200, 403), ("counsel", 403, 403)],
 )
 def test_non_administrator_staff_have_at_most_read_access_to_providers(
-    world, role, view_status, manage_status
+    sso_portal, role, view_status, manage_status
 ) -> None:
     def create_staff(session, actor):
         person = create_person(session, actor, email="r@association.example", name="R", language="en")
@@ -367,17 +364,17 @@ def test_non_administrator_staff_have_at_most_read_access_to_providers(
             session, "seat", id=new_id(), person_id=person.id, member_id=None, roles=[role]
         )["id"]
 
-    browser = signed_in(world, *db.run(create_staff, system_actor(datetime.now(UTC))))
+    browser = signed_in(sso_portal, *db.run(create_staff, system_actor(datetime.now(UTC))))
     for path in (
-        f"/members/{world.member}/sign-in",
+        f"/members/{sso_portal.member}/sign-in",
         "/association/sign-in",
-        f"/oidc-providers/{world.provider}",
+        f"/oidc-providers/{sso_portal.provider}",
     ):
         browser.get(path, view_status)
     browser.get("/association/sign-in/new", manage_status)
     if view_status == 200:
         fields = {"csrf_token": browser.token("/account"), "do": "disable", "password": PASSWORD}
-        assert browser.client.post(f"/oidc-providers/{world.provider}", data=fields).status_code in {
+        assert browser.client.post(f"/oidc-providers/{sso_portal.provider}", data=fields).status_code in {
             401,
             403,
             422,
@@ -388,10 +385,10 @@ def test_non_administrator_staff_have_at_most_read_access_to_providers(
 
 
 @pytest.mark.variation
-def test_member_user_cannot_view_provider_settings(world) -> None:
-    browser = signed_in(world, world.aya)
-    browser.get(f"/oidc-providers/{world.provider}", 404)
-    browser.get(f"/members/{world.member}/sign-in", 403)
+def test_member_user_cannot_view_provider_settings(sso_portal) -> None:
+    browser = signed_in(sso_portal, sso_portal.aya)
+    browser.get(f"/oidc-providers/{sso_portal.provider}", 404)
+    browser.get(f"/members/{sso_portal.member}/sign-in", 403)
 
 
 # --- provider validation --------------------------------------------------------------------------
@@ -417,18 +414,18 @@ def test_member_user_cannot_view_provider_settings(world) -> None:
         ("max_age", {"max_age": timedelta(days=31)}),
     ],
 )
-def test_invalid_provider_setting_is_rejected_with_field_error(world, name, changes) -> None:
+def test_invalid_provider_setting_is_rejected_with_field_error(sso_portal, name, changes) -> None:
     from portal.core.errors import ValidationError
 
     with pytest.raises(ValidationError) as caught:
-        world.add_provider(world.other, **changes)
+        sso_portal.add_provider(sso_portal.other, **changes)
     assert [problem.where for problem in caught.value.problems] == [name]
 
 
 @pytest.mark.variation
-def test_provider_domains_are_stored_as_lowercase_punycode(world) -> None:
-    provider_id = world.add_provider(
-        world.other, domains=["Mizuki.Example", "水城.example", "xn--1rwq6c.example"], client_id="x"
+def test_provider_domains_are_stored_as_lowercase_punycode(sso_portal) -> None:
+    provider_id = sso_portal.add_provider(
+        sso_portal.other, domains=["Mizuki.Example", "水城.example", "xn--1rwq6c.example"], client_id="x"
     )
     with db.get_database().read.connect() as connection:
         stored = connection.scalar(
@@ -439,13 +436,13 @@ def test_provider_domains_are_stored_as_lowercase_punycode(world) -> None:
     assert "水" not in stored
 
 
-def test_http_issuer_is_rejected_outside_local_development(world) -> None:
+def test_http_issuer_is_rejected_outside_local_development(sso_portal) -> None:
     from portal.core.errors import ValidationError
     from portal.lib.http_client import EgressPolicy
 
-    world.setup = replace(world.setup, egress_policy=EgressPolicy())
+    sso_portal.setup = replace(sso_portal.setup, egress_policy=EgressPolicy())
     with pytest.raises(ValidationError):
-        world.add_provider(world.other)
+        sso_portal.add_provider(sso_portal.other)
 
 
 def test_sso_egress_policy_follows_base_url_and_private_providers_setting(tmp_path) -> None:
@@ -460,7 +457,7 @@ def test_sso_egress_policy_follows_base_url_and_private_providers_setting(tmp_pa
 
 @pytest.mark.variation
 @pytest.mark.hostile("oidc")
-def test_client_secret_is_not_stored_in_plain_text(world) -> None:
+def test_client_secret_is_not_stored_in_plain_text(sso_portal) -> None:
     with db.get_database().read.connect() as connection:
         stored = bytes(connection.scalar(sa.text("SELECT secret FROM oidc_provider")))
     assert b"s:ecret" not in stored
@@ -468,18 +465,18 @@ def test_client_secret_is_not_stored_in_plain_text(world) -> None:
 
 @pytest.mark.variation
 @pytest.mark.hostile("oidc")
-def test_disabling_provider_requires_step_up_for_that_provider(world) -> None:
+def test_disabling_provider_requires_step_up_for_that_provider(sso_portal) -> None:
     from portal.core.actor import step_up_binding
     from portal.core.errors import StepUpRequiredError
     from portal.core.permissions import Permission
 
     now = datetime.now(UTC)
-    admin = world.signed_in(world.aya, member=None)
-    for binding in ("", step_up_binding("0" * 32), step_up_binding("provider", world.member)):
+    admin = sso_portal.signed_in(sso_portal.aya, member=None)
+    for binding in ("", step_up_binding("0" * 32), step_up_binding("provider", sso_portal.member)):
         actor = replace(
             admin,
             roles=frozenset({Role.administrator}),
             proof=StepUpProof(Permission.provider_manage, binding, now),
         )
         with pytest.raises(StepUpRequiredError):
-            db.run(disable_provider, actor, provider_id=world.provider)
+            db.run(disable_provider, actor, provider_id=sso_portal.provider)

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import unquote_plus
 
-from tests.identity.sso.mock_provider import SECRET, Doc, MockProvider, ProviderFaults
+from tests.support.sso.mock_provider import SECRET, Doc, MockProvider, ProviderFaults
 
 TENANT = "5d1c7a52-0000-4000-8000-00000000beef"
 

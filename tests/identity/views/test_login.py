@@ -11,14 +11,15 @@ from portal.core.permissions import Role
 from portal.identity.models import SignInSession
 from portal.identity.people.service import create_person
 from portal.members.seats.service import add_seat
-from tests.identity.pages import Browser, small_app
+from tests.support.app import create_test_app
+from tests.support.pages import Browser
 
 PASSWORD = "four ginkgo leaves on my desk"
 NEW_PASSWORD = "seven crows above the harbour"
 
 
 @pytest.fixture
-def app(database, tmp_path):
+def staffed_app(database, tmp_path):
     actor = system_actor(datetime.now(UTC))
     person = db.run(
         create_person,
@@ -35,12 +36,12 @@ def app(database, tmp_path):
         member_id=None,
         roles=[Role.administrator, Role.case_manager],
     )
-    return small_app(tmp_path)
+    return create_test_app(tmp_path)
 
 
 @pytest.fixture
-def browser(app):
-    return Browser(app)
+def browser(staffed_app):
+    return Browser(staffed_app)
 
 
 @pytest.mark.variation
@@ -101,8 +102,8 @@ def test_account_page_saves_name_and_rejects_blank_name(browser):
 
 
 @pytest.mark.asvs("6.2.2", "6.2.3")
-def test_password_form_validates_input_and_signs_out_other_browsers(app, browser):
-    other = Browser(app)
+def test_password_form_validates_input_and_signs_out_other_browsers(staffed_app, browser):
+    other = Browser(staffed_app)
     for client in (browser, other):
         client.sign_in("aya@mizuki.example", PASSWORD)
     assert "error" in browser.post("/account/password", 422, page="/account", old="wrong", new=NEW_PASSWORD)
@@ -115,8 +116,8 @@ def test_password_form_validates_input_and_signs_out_other_browsers(app, browser
 
 
 @pytest.mark.variation
-def test_user_revokes_other_and_current_session_on_account_page(app, browser):
-    other = Browser(app)
+def test_user_revokes_other_and_current_session_on_account_page(staffed_app, browser):
+    other = Browser(staffed_app)
     for client in (browser, other):
         client.sign_in("aya@mizuki.example", PASSWORD)
     rows = db.read(

@@ -28,8 +28,8 @@ from portal.signoffs.receipts.verification import verify_logged
 from portal.tasks import service as tasks
 from portal.tasks.dto import TaskView
 from portal.tasks.models import TaskState
-from tests.conftest import make_actor
-from tests.letters.world import open_test_installation
+from tests.support.actors import make_actor
+from tests.support.installations import open_test_installation
 
 AT = datetime(2026, 11, 20, 9, 41, 7, tzinfo=UTC)
 

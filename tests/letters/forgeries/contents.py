@@ -15,14 +15,14 @@ from portal.lib.pdf.images import read_image
 from tests.letters.forgeries import DetectedBy, ForgedFile, GenuineLetter, forgery
 from tests.letters.forgeries.genuine import (
     get_genuine_letters,
-    make_chart,
     make_issue_entry,
     make_log_proofs,
     render_unsealed,
 )
 from tests.letters.forgeries.tools import add_timestamp
 from tests.letters.list_checks import PUBLISHED_LIST
-from tests.letters.seal_examples import AT, LOG, get_test_sealer
+from tests.support.letters.record_examples import make_chart
+from tests.support.letters.seal_examples import AT, LOG, get_test_sealer
 
 
 def reseal_letter(letter: GenuineLetter, unsealed: bytes) -> bytes:

@@ -1,11 +1,8 @@
 """Five genuine letters to forge, of varied length, language and edition, sealed and logged as usual."""
 
-import io
 from collections.abc import Mapping
 from functools import cache
 from typing import Any
-
-from PIL import Image
 
 from portal.audit import merkle
 from portal.audit.signed_note import Signer, TlogProof, sign_checkpoint
@@ -17,20 +14,10 @@ from portal.letters.seal.signer import seal_pdf
 from portal.lib.pdf.images import describe_image, read_image
 from tests.letters.forgeries import GenuineLetter, SealedEdition
 from tests.letters.forgeries.tools import add_timestamp
-from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
-from tests.letters.seal_examples import AT, LOG, get_test_sealer
+from tests.support.letters.record_examples import CHART, SALT, SIGNATORIES, WORKS, make_letter_content
+from tests.support.letters.seal_examples import AT, LOG, get_test_sealer
 
 CONSENTS = (Consent.public, Consent.addressee, Consent.public, Consent.unnamed)
-
-
-def make_chart(colour: str) -> bytes:
-    out = io.BytesIO()
-    Image.new("RGB", (90, 30), colour).save(out, "PNG")
-    return out.getvalue()
-
-
-CHART = make_chart("navy")
-"""The image in the body of the third letter."""
 
 
 def render_unsealed(projection: Mapping[str, Any], schedule: bytes) -> bytes:

@@ -26,7 +26,7 @@ from tests.letters.forgeries.tools import (
     name,
     text,
 )
-from tests.letters.seal_examples import AT, get_test_sealer
+from tests.support.letters.seal_examples import AT, get_test_sealer
 
 
 def issue_prepared_pdf(

@@ -28,7 +28,7 @@ from tests.letters.forgeries.tools import (
     parse_cms,
     replace_cms,
 )
-from tests.letters.seal_examples import AT, get_test_sealer
+from tests.support.letters.seal_examples import AT, get_test_sealer
 
 UNREADABLE = "cannot be read"
 

@@ -18,15 +18,15 @@ from portal.people import changes
 from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests import service as requests
-from tests.conftest import make_actor
 from tests.letters.histories.accounts_model import AccountsModel
 from tests.letters.histories.people_machine import CONSENTS, STEPS, PeopleMachine
 from tests.letters.histories.people_model import Place
 from tests.letters.histories.people_signers import to_person
-from tests.signoffs.requests.helpers import configure
+from tests.support.actors import make_actor
 from tests.support.arguments import make_submitted
 from tests.support.scenarios.enrolment import accept_as_invitee
 from tests.support.scenarios.replacement import run_replacement_jobs
+from tests.support.signoffs.requests import configure
 
 _OMITTED = {"merge", "hand_over", "ask_for_works"}
 _REPEATED = (PeopleMachine.choose_signer, PeopleMachine.change_signer, PeopleMachine.start_case)

@@ -26,9 +26,9 @@ from portal.signoffs.signed_works.entries import list_entries
 from portal.signoffs.tally import current_signoffs
 from tests.letters.histories import oracle
 from tests.letters.histories.world import COMPANIES, JOINED, World
-from tests.lib.pdf.poppler import extract_pdf_text
 from tests.signoffs.histories.base import actor_at_time, use_rolled_back_database
-from tests.signoffs.scenario import AT
+from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.scenario import AT
 
 
 class History(RuleBasedStateMachine):

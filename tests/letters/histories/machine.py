@@ -56,8 +56,8 @@ from tests.letters.histories import colleagues, oracle
 from tests.letters.histories.base import CheckedCampaign
 from tests.letters.histories.world import ADDRESSEE, COMPANIES, TITLE, build_rows, register_company
 from tests.signoffs.histories.base import publish_texts
-from tests.signoffs.scenario import AT
 from tests.support.arguments import make_offline_entry, make_submitted
+from tests.support.scenario import AT
 from tests.support.scenarios.corrections import correct_address, propose_texts
 
 TEXT = "# Use of our works\n\n## Request\n\nWe have seen {} in your output. Please stop using our works.\n"

@@ -19,10 +19,10 @@ from portal.notifications.models import Message
 from portal.signoffs import service as signoffs
 from portal.signoffs.dto import RoundView
 from portal.signoffs.requests import codes, grants, links, mailbox
-from tests.conftest import make_actor
 from tests.letters.histories.base import History
 from tests.letters.histories.people_model import COPIED, SIGNER, WORKS, PeopleModel, Place
-from tests.signoffs.requests.helpers import read_secret
+from tests.support.actors import make_actor
+from tests.support.signoffs.requests import read_secret
 
 
 @dataclass

@@ -19,10 +19,10 @@ from portal.people.listing import list_people
 from portal.sending import service as sending
 from portal.sending.drafts import list_signers, suggest_signers
 from portal.sending.signers import Signer
-from tests.application.small_app import client_of
 from tests.letters.histories.machine import RULE
 from tests.letters.histories.people_base import CheckedPeople
 from tests.letters.histories.people_model import SIGNER
+from tests.support.app import client_of
 from tests.support.arguments import sending_arguments
 
 _ADDRESS = re.compile(r"\w+@group\.example")

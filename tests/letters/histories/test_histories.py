@@ -28,13 +28,13 @@ from hypothesis.stateful import run_state_machine_as_test
 
 from portal.notifications import mailer
 from portal.wiring.callbacks import install_preflight
-from tests.application.small_app import small_app
-from tests.conftest import ON_POSTGRES, copy_app_keys
 from tests.letters.histories.accounts_machine import AccountsMachine
 from tests.letters.histories.machine import LetterMachine
 from tests.letters.histories.people_machine import PeopleMachine
 from tests.letters.histories.world import make_world
-from tests.letters.world import open_test_installation
+from tests.support.app import create_test_app
+from tests.support.databases import ON_POSTGRES
+from tests.support.installations import open_test_installation
 from tests.support.scenarios.office import restore_office
 from tests.support.tiers import SOAK
 
@@ -93,12 +93,11 @@ def run_histories(
 def run_people_histories(database, folder, histories: int, machine=PeopleMachine) -> None:
     """Add an application for the pages. Its mailer is not used, because it has a log key of its own."""
     default_mailer = mailer.get_mailer()
-    copy_app_keys(folder / "app")
-    with small_app(folder / "app", database) as app:
-        mailer.configure_mailer(default_mailer)
-        app.test_client_class = FlaskClient  # The soak would otherwise validate the same page at each step.
-        rules = type("Machine", (machine,), {"app": app, "check_interval": 1 if IS_THOROUGH else 8})
-        run_histories(database, folder, histories, rules, restore_office, len(machine.steps) * PEOPLE_PASSES)
+    app = create_test_app(folder / "app")
+    mailer.configure_mailer(default_mailer)
+    app.test_client_class = FlaskClient  # The soak would otherwise validate the same page at each step.
+    rules = type("Machine", (machine,), {"app": app, "check_interval": 1 if IS_THOROUGH else 8})
+    run_histories(database, folder, histories, rules, restore_office, len(machine.steps) * PEOPLE_PASSES)
 
 
 def test_random_campaigns_never_get_stuck_or_disclose_withheld_data(sqlite_database, tmp_path):

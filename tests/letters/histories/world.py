@@ -17,9 +17,9 @@ from portal.members.seats.service import add_seat
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.lists.service import replace_rows
 from portal.works.submissions.service import submit_list
-from tests.conftest import make_actor
-from tests.signoffs.scenario import AT, STAFF, build_scenario
+from tests.support.actors import make_actor
 from tests.support.db_snapshots import fill_or_restore
+from tests.support.scenario import AT, STAFF, build_scenario
 
 
 @dataclass(frozen=True)

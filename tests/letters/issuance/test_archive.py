@@ -28,9 +28,13 @@ from portal.letters.seal.timestamps import TimestampAuthority, TimestampError
 from portal.letters.verification import service as verification
 from portal.letters.verification.verdict import VerificationStatus
 from tests.letters.authorities import FakeAuthorities
-from tests.letters.seal_examples import AT, make_example_projection, make_sealed_letter, render_stub_pdf
-from tests.letters.world import open_test_installation
-from tests.support.scenarios.voting_site import site  # noqa: F401 - the fixture
+from tests.support.installations import open_test_installation
+from tests.support.letters.seal_examples import (
+    AT,
+    make_example_projection,
+    make_sealed_letter,
+    render_stub_pdf,
+)
 from tests.support.verification import verify_bytes
 
 
@@ -184,7 +188,7 @@ def test_archival_copy_of_a_self_made_seal_reports_no_revocation_status(authorit
 
 
 @pytest.mark.integration
-def test_letter_page_and_bundle_offer_the_archival_copy(site):  # noqa: F811
+def test_letter_page_and_bundle_offer_the_archival_copy(site):
     scenario, installation = site.scenario, site.app.extensions["rensho-installation"]
     scenario.open("2/3", deadline=scenario.staff.at + timedelta(days=20))
     scenario.carry(0, 1)

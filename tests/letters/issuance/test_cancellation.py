@@ -20,10 +20,12 @@ from portal.letters.issuance.cancellation import cancel_issue
 from portal.notifications import delivery, mailer
 from portal.signoffs.rounds.closing import abandon_letter
 from portal.tasks import service as tasks
-from tests.application.small_app import client_of, small_app, submit
-from tests.letters.world import open_test_installation
+from tests.support.app import client_of, create_test_app, submit
+from tests.support.installations import open_test_installation
 from tests.support.scenario_snapshots import run_or_restore
 from tests.support.scenarios.races import Meeting, together
+
+pytestmark = pytest.mark.scenario(officers=1)
 
 REASON = "The logo of Company 1 is damaged."
 
@@ -33,11 +35,6 @@ def installation(tmp_path):
     installation = open_test_installation(tmp_path / "installation")
     mailer.configure_mailer(delivery.create_mailer(installation.settings))
     return installation
-
-
-@pytest.fixture
-def scenario(database, make_scenario):
-    return make_scenario(3, officers=1)
 
 
 @pytest.fixture
@@ -188,8 +185,8 @@ def test_staff_see_that_the_letter_is_waiting_for_a_time_stamp(
 ):
     error = f"{issuance.TIMESTAMP_WAIT_PREFIX}tsa.example: HTTP status 429"
     monkeypatch.setattr("portal.jobs.queue.find_job_error", lambda *_: error)
-    with small_app(tmp_path, database) as app:
-        page = client_of(app, scenario.staff).get(f"/issues/{issue.id}").text
+    app = create_test_app(tmp_path)
+    page = client_of(app, scenario.staff).get(f"/issues/{issue.id}").text
     for text in ("Waiting for a time stamp", error, "30 minutes after issuing"):
         assert text in page
 
@@ -200,27 +197,27 @@ def test_pages_show_the_sealing_error_the_cancel_link_and_the_void_number(
 ):
     fail_to_seal(scenario, installation, monkeypatch)
     page = f"/issues/{issue.id}"
-    with small_app(tmp_path, database) as app:
-        staff, member = (
-            client_of(app, scenario.staff),
-            client_of(app, scenario.signatories[scenario.member_ids[0]]),
-        )
-        for text in ("the logo is unreadable", f"{page}/cancel"):
-            assert text in staff.get(page).text
-            assert text not in member.get(page).text
-        assert submit(staff, f"{page}/cancel", reason="").status_code == 422
-        assert submit(staff, f"{page}/cancel", reason=REASON).status_code == 303
-        assert REASON in staff.get(f"/rounds/{issue.round_id}").text
-        assert staff.get(f"{page}/certificate.pdf").status_code == 404
-        anonymous = app.test_client()
-        for client, path, status in (
-            (member, page, 200),
-            (member, f"/rounds/{issue.round_id}/sign", 200),
-            (anonymous, f"/verify/{issue.reference}", 200),
-            (anonymous, f"/letters/{issue.reference}", 404),
-            (anonymous, f"/api/v1/letters/{issue.reference}", 404),
-        ):
-            response = client.get(path)
-            assert (response.status_code, "is void" in response.text) == (status, True), path
-            assert REASON not in response.text
-            assert client is member or "Example Motion Labs" not in response.text
+    app = create_test_app(tmp_path)
+    staff, member = (
+        client_of(app, scenario.staff),
+        client_of(app, scenario.signatories[scenario.member_ids[0]]),
+    )
+    for text in ("the logo is unreadable", f"{page}/cancel"):
+        assert text in staff.get(page).text
+        assert text not in member.get(page).text
+    assert submit(staff, f"{page}/cancel", reason="").status_code == 422
+    assert submit(staff, f"{page}/cancel", reason=REASON).status_code == 303
+    assert REASON in staff.get(f"/rounds/{issue.round_id}").text
+    assert staff.get(f"{page}/certificate.pdf").status_code == 404
+    anonymous = app.test_client()
+    for client, path, status in (
+        (member, page, 200),
+        (member, f"/rounds/{issue.round_id}/sign", 200),
+        (anonymous, f"/verify/{issue.reference}", 200),
+        (anonymous, f"/letters/{issue.reference}", 404),
+        (anonymous, f"/api/v1/letters/{issue.reference}", 404),
+    ):
+        response = client.get(path)
+        assert (response.status_code, "is void" in response.text) == (status, True), path
+        assert REASON not in response.text
+        assert client is member or "Example Motion Labs" not in response.text

@@ -22,12 +22,12 @@ from portal.notifications.outbox import ATTACHMENTS_KEY
 from portal.reports.stats import collect_campaign_stats
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.extension import extend_round
-from tests.letters.world import open_test_installation
-from tests.lib.pdf.poppler import extract_pdf_pages
-from tests.signoffs.scenario import BOTH_LEVELS, STRICT
 from tests.support.dismissal import dismiss_requests
+from tests.support.installations import open_test_installation
 from tests.support.letters.countersigning import sign_and_issue
+from tests.support.pdf.poppler import extract_pdf_pages
 from tests.support.queued_mail import list_mail
+from tests.support.scenario import BOTH_LEVELS, STRICT
 from tests.support.scenarios.round_progress import OUTSIDER, send_for_signature
 
 pytestmark = pytest.mark.both_databases
@@ -36,11 +36,6 @@ pytestmark = pytest.mark.both_databases
 @pytest.fixture
 def installation(tmp_path):
     return open_test_installation(tmp_path / "installation")
-
-
-@pytest.fixture
-def scenario(database, make_scenario):
-    return make_scenario()
 
 
 @BOTH_LEVELS

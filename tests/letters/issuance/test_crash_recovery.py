@@ -24,8 +24,8 @@ from portal.letters.models import Edition, Issue, IssueState
 from portal.letters.seal.signer import load_sealer, make_self_made_ca
 from portal.notifications import delivery, mailer
 from tests.letters.crash_script import run_until_crash
-from tests.letters.seal_examples import render_stub_pdf
-from tests.letters.world import open_test_installation
+from tests.support.installations import open_test_installation
+from tests.support.letters.seal_examples import render_stub_pdf
 from tests.support.tiers import SOAK
 from tests.support.verification import verify_bytes
 

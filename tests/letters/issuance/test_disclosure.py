@@ -18,15 +18,13 @@ from portal.rehearsal.scenario import submit_works_file
 from portal.signoffs.consents import Naming
 from portal.works.claim_rules import ClaimAnswer
 from portal.works.claims.service import answer_claims, mark_joint
-from tests.application.small_app import small_app
 from tests.support.disclosure import Campaign
 from tests.support.matches import list_matches
 
 
 @pytest.fixture
-def campaign(tmp_path, database):
-    with small_app(tmp_path, database) as app:
-        yield Campaign(app)
+def campaign(app):
+    return Campaign(app)
 
 
 def test_hidden_members_name_without_its_legal_form_blocks_issuing(campaign):

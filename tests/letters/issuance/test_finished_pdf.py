@@ -21,14 +21,11 @@ from portal.letters.verification.service import check_file
 from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME, list_layout_numbers
 from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from portal.signoffs.rounds.closing import close_round
-from tests.letters.register.issued import issue_letter
+from tests.support.client import Browser
 from tests.support.letters.finished_pdf import read_pages
+from tests.support.letters.issued import issue_letter
 from tests.support.pdf_files import make_pdf
-from tests.support.scenarios import voting_site
 from tests.support.scenarios.finished_pdf import publish_pdf
-from tests.upgrade.client import Browser
-
-site = voting_site.site  # the fixture
 
 
 @pytest.mark.integration

@@ -11,9 +11,8 @@ from portal.drafting.discussion import decisions, proposal_queries, proposals
 from portal.drafting.visibility import Audience
 from portal.letters.issuance.cancellation import cancel_issue
 from portal.letters.issuance.service import reserve_issue
-from tests.identity.pages import small_app
-from tests.letters.world import open_test_installation
-from tests.signoffs.scenario import start_of_minute
+from tests.support.app import create_test_app
+from tests.support.installations import open_test_installation
 from tests.support.scenarios.comments import get_latest_revision, get_passage
 from tests.support.scenarios.voting_site import Site
 
@@ -26,7 +25,7 @@ OFFERS = re.compile(
 
 @pytest.fixture
 def site(tmp_path, database, make_scenario):
-    return Site(small_app(tmp_path / "data"), make_scenario(3, officers=1, at=start_of_minute()))
+    return Site(create_test_app(tmp_path / "data"), make_scenario(3, officers=1, now=True))
 
 
 @pytest.fixture

@@ -12,7 +12,7 @@ from portal.jobs import queue
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.tasks import service as tasks
-from tests.letters.world import open_test_installation
+from tests.support.installations import open_test_installation
 
 pytestmark = pytest.mark.both_databases
 

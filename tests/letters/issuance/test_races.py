@@ -23,7 +23,7 @@ from portal.letters.models import Edition, Issue, IssueState, LetterNumber
 from portal.signoffs import tally
 from portal.signoffs.models import Countersignature, Round, RoundState, Signoff
 from portal.signoffs.rounds.closing import close_round
-from tests.letters.world import open_test_installation
+from tests.support.installations import open_test_installation
 from tests.support.scenarios.races import UNLOCKED_TIMEOUT, Meeting, together
 from tests.support.tiers import SOAK
 

@@ -12,8 +12,8 @@ from portal.correspondence import text_review
 from portal.evidence import service as evidence
 from portal.letters.preflight.service import check_draft
 from portal.signoffs.disclosure.promises import EXHIBITS_NOTICE
-from tests.signoffs.scenario import CONSENTS
 from tests.support.disclosure import HIDDEN, Campaign
+from tests.support.scenario import CONSENTS
 from tests.support.sessions import client_for
 
 WORK = "Starfall Odyssey"

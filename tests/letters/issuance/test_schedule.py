@@ -20,9 +20,9 @@ from portal.signoffs.rounds import freezing
 from portal.works.claims.restrictions import _compare_works, restrict_work
 from portal.works.fields.printing import list_printed_identifiers
 from portal.works.fields.work import WorkKind, WorkListing, WorkRow
-from tests.application.small_app import small_app
-from tests.lib.pdf.examples import make_projection
+from tests.support.app import create_test_app
 from tests.support.disclosure import Campaign
+from tests.support.pdf.examples import make_projection
 
 URL = "https://herald.example/fees"
 NEWS = f"""Section,Title,Byline,URL
@@ -36,22 +36,23 @@ Sport,Regatta returns,Tom Vale,https://herald.example/company-1-inc/regatta
 )
 def test_url_is_listed_only_if_the_signing_form_said_so(tmp_path, database, monkeypatch, layout, cells):
     monkeypatch.setattr(layouts, "CURRENT", layout)
-    with small_app(tmp_path, database) as app:
-        campaign = Campaign(app)
-        scenario, owner = campaign.scenario, campaign.manager(0)
-        submission = submit_works_file(owner, scenario.campaign_id, NEWS.encode(), "news.csv")
-        scenario.submissions[owner.member_id] = submission
-        campaign.vote()
-        assert ("identifiers and URLs" in campaign.read_as(0)) is (layout == 8)
-        public = campaign.project()
-        assert f"Fees to double,,,{cells},Mira Holt" in public
-        assert "company-1-inc" not in public  # That company signed unnamed.
+    app = create_test_app(tmp_path)
+    campaign = Campaign(app)
+    scenario, owner = campaign.scenario, campaign.manager(0)
+    submission = submit_works_file(owner, scenario.campaign_id, NEWS.encode(), "news.csv")
+    scenario.submissions[owner.member_id] = submission
+    campaign.vote()
+    assert ("identifiers and URLs" in campaign.read_as(0)) is (layout == 8)
+    public = campaign.project()
+    assert f"Fees to double,,,{cells},Mira Holt" in public
+    assert "company-1-inc" not in public  # That company signed unnamed.
 
-        frozen = db.read(freezing.preview_issuance, campaign.staff, round_id=scenario.round.id)
-        monkeypatch.setattr(type(frozen.signoffs[0]), "recorded", {"channel": "phone"})
-        assert [
-            work.identifiers for work in db.fetch(snapshot._collect_works, frozen, [owner.member_id])
-        ] == [(), ()]
+    frozen = db.read(freezing.preview_issuance, campaign.staff, round_id=scenario.round.id)
+    monkeypatch.setattr(type(frozen.signoffs[0]), "recorded", {"channel": "phone"})
+    assert [work.identifiers for work in db.fetch(snapshot._collect_works, frozen, [owner.member_id])] == [
+        (),
+        (),
+    ]
 
 
 @pytest.mark.parametrize(

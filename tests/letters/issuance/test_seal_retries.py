@@ -15,7 +15,7 @@ from portal.letters.issuance.sealing_status import get_sealing_status
 from portal.letters.models import Issue, IssueState
 from portal.lib.storage.backend import StorageUnavailableError
 from portal.notifications import delivery, mailer
-from tests.letters.world import open_test_installation
+from tests.support.installations import open_test_installation
 
 
 @pytest.fixture

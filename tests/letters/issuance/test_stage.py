@@ -6,7 +6,7 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.models import Stage
 from portal.letters.issuance.service import reserve_issue
-from tests.letters.world import open_test_installation
+from tests.support.installations import open_test_installation
 
 pytestmark = pytest.mark.variation
 

@@ -24,13 +24,13 @@ from portal.letters.service import publish_issue
 from portal.letters.supplements import start_supplement
 from portal.signoffs.forms.answers import SignoffForm
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
-from tests.application.small_app import client_of
-from tests.signoffs.scenario import CONSENTS
+from tests.support.app import client_of
 from tests.support.audit import inventory, readers
 from tests.support.audit.closing import _Audit
 from tests.support.audit.contents import extract_text, normalize_text, read_emails
 from tests.support.audit.wishes import Wishes
 from tests.support.disclosure import HIDDEN, Campaign
+from tests.support.scenario import CONSENTS
 from tests.support.scenarios.offline_answers import add_user, confirm, record_answer
 
 WORK = "Starfall Odyssey"

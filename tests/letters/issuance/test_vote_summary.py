@@ -15,8 +15,8 @@ from portal.letters.record.schema import EditionKind, ScheduledWork
 from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum
 from portal.signoffs.quorum.rules import parse_rule
 from portal.signoffs.rounds.closing import close_round
-from tests.letters.world import open_test_installation
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.installations import open_test_installation
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.scenarios.corrections import amend
 
 AT = datetime(2026, 11, 21, 9, tzinfo=UTC)

@@ -8,7 +8,7 @@ from portal.letters import supplements
 from portal.letters.preflight.service import check_draft, check_round
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.voiding.service import void_approval
-from tests.application.small_app import client_of
+from tests.support.app import client_of
 from tests.support.disclosure import HIDDEN, Campaign
 
 pytestmark = pytest.mark.variation

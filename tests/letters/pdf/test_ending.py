@@ -18,14 +18,13 @@ from portal.letters.record.schema import Consent, EditionKind, ExhibitRecord, bu
 from portal.lib.pdf.images import describe_image, read_image
 from portal.lib.pdf.page_balance import paginate_balanced
 from portal.lib.pdf.pagination import DrawingBlock
-from tests.letters.forgeries.genuine import CHART
 from tests.letters.list_checks import PUBLISHED_LIST
-from tests.letters.pdf.form_records import OFFICER, RECORD, make_record
-from tests.letters.record_examples import DIGEST, SALT, SIGNATORIES, WORKS, make_letter_content
 from tests.letters.specimens import make_specimen_members
-from tests.lib.pdf.examples import make_projection
-from tests.lib.pdf.poppler import extract_pdf_pages, extract_pdf_text, strip_whitespace
 from tests.support.letters.finished_pdf import APPROVED, read_pages
+from tests.support.letters.form_records import OFFICER, RECORD, make_record
+from tests.support.letters.record_examples import CHART, DIGEST, SALT, SIGNATORIES, WORKS, make_letter_content
+from tests.support.pdf.examples import make_projection
+from tests.support.pdf.poppler import extract_pdf_pages, extract_pdf_text, strip_whitespace
 
 TEXT = "\n\n".join(["Members therefore urge regulators to allow more repair time. " * 10] * 5)
 UPLOAD = {"file": digest_bytes(APPROVED), "size": len(APPROVED), "pages": 2}

@@ -9,9 +9,9 @@ from portal.letters.pdf.parts.body import layout_signed_text
 from portal.letters.pdf.parts.signatories import layout_signatories
 from portal.lib.pdf.page_balance import paginate_balanced
 from portal.lib.pdf.pagination import DrawingBlock
-from tests.letters.pdf.form_records import assert_in_order, make_record, read_pages
 from tests.letters.specimens import make_specimen_members
-from tests.lib.pdf.examples import make_projection
+from tests.support.letters.form_records import assert_in_order, make_record, read_pages
+from tests.support.pdf.examples import make_projection
 
 STATEMENT = {"addressee": {"names": {}}}
 

@@ -12,9 +12,16 @@ from portal.letters.pdf.parts.text import TextLayout
 from portal.lib.pdf.images import describe_image, read_image
 from portal.lib.pdf.page_balance import paginate_balanced
 from portal.lib.pdf.pagination import DrawingBlock
-from tests.letters.pdf.form_records import OFFICER, RECORD, SCHEDULE, assert_in_order, make_record, read_pages
-from tests.lib.pdf.poppler import strip_whitespace
+from tests.support.letters.form_records import (
+    OFFICER,
+    RECORD,
+    SCHEDULE,
+    assert_in_order,
+    make_record,
+    read_pages,
+)
 from tests.support.letters.images import make_png
+from tests.support.pdf.poppler import strip_whitespace
 
 
 @pytest.mark.parametrize(

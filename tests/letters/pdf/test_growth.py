@@ -9,7 +9,7 @@ import pytest
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.lib.pdf.text.font_fallback import _load_font_family
 from tests.bench.letters import example
-from tests.lib.pdf.examples import make_sample_letter
+from tests.support.pdf.examples import make_sample_letter
 
 pytestmark = pytest.mark.integration
 

@@ -21,7 +21,8 @@ from portal.lib.pdf.pagination import BlockTooTallError
 from portal.lib.pdf.text.bidi import has_right_to_left
 from portal.lib.pdf.text.characters import MissingGlyphError, UnprintableTextError
 from tests.letters.hostile_names import PDF, PLAIN, list_hostile_names
-from tests.letters.seal_examples import (
+from tests.support.installations import open_test_installation
+from tests.support.letters.seal_examples import (
     AT,
     LOG,
     get_test_sealer,
@@ -29,9 +30,8 @@ from tests.letters.seal_examples import (
     make_log_entry,
     make_log_proof,
 )
-from tests.letters.world import open_test_installation
-from tests.lib.pdf.examples import make_sample_letter, make_schedule_csv
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.pdf.examples import make_sample_letter, make_schedule_csv
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.tiers import SOAK
 from tests.support.verification import verify_bytes
 

@@ -4,8 +4,8 @@ import pytest
 
 from portal.letters.pdf.letter import render_text_pdf
 from portal.letters.pdf.page_template import LayoutContext
-from tests.letters.pdf.form_records import RECORD, assert_in_order, make_record, read_pages
-from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.letters.form_records import RECORD, assert_in_order, make_record, read_pages
+from tests.support.pdf.poppler import extract_pdf_text
 
 FOR_ENGLISH_READER = {
     **RECORD,

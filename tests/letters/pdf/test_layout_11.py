@@ -5,9 +5,9 @@ import pytest
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.parts.opening import list_addressee_lines
-from tests.letters.pdf.form_records import make_record, read_pages
-from tests.lib.pdf.examples import make_sample_letter
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.letters.form_records import make_record, read_pages
+from tests.support.pdf.examples import make_sample_letter
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 
 ADDRESSEE = {
     "names": {"en": "Canal Authority"},

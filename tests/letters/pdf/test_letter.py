@@ -14,15 +14,15 @@ from portal.config.settings import ROOT
 from portal.core.digest import canonical_json
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.lib.pdf.text.characters import MissingGlyphError, UnprintableTextError
-from tests.lib.pdf.examples import (
+from tests.support.letters.printed_text import strip_headers_and_footers
+from tests.support.pdf.examples import (
     MEMBERS,
     make_projection,
     make_sample_letter,
     make_schedule_csv,
     make_work_rows,
 )
-from tests.lib.pdf.poppler import check_with_qpdf, extract_pdf_pages, extract_pdf_text, strip_whitespace
-from tests.support.letters.printed_text import strip_headers_and_footers
+from tests.support.pdf.poppler import check_with_qpdf, extract_pdf_pages, extract_pdf_text, strip_whitespace
 
 
 def render_sample(**options):
@@ -258,7 +258,7 @@ def test_record_and_schedule_are_embedded_unchanged():
 @pytest.mark.integration
 def test_pdf_bytes_are_identical_across_processes():
     code = (
-        "import hashlib; from tests.lib.pdf.examples import make_sample_letter; from portal.letters.pdf.letter import render_letter_pdf;"
+        "import hashlib; from tests.support.pdf.examples import make_sample_letter; from portal.letters.pdf.letter import render_letter_pdf;"
         "print(hashlib.sha256(render_letter_pdf(*make_sample_letter(rehearsal=True))).hexdigest())"
     )
     digests = set()

@@ -10,8 +10,8 @@ from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind, build_full_record
 from tests.letters.list_checks import PUBLISHED_LIST
-from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
-from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
+from tests.support.pdf.poppler import extract_pdf_text
 
 
 def project(edition, marked, cited=PUBLISHED_LIST, **changes):

@@ -12,11 +12,18 @@ from portal.letters.pdf.parts.conventions import format_person_name
 from portal.letters.pdf.parts.letter_text import LetterText
 from portal.letters.record.images import iter_image_refs
 from portal.lib.pdf.images import describe_image, read_image
-from tests.letters.pdf.form_records import OFFICER, RECORD, SCHEDULE, assert_in_order, make_record, read_pages
 from tests.letters.specimens import make_specimen_members
-from tests.lib.pdf.examples import make_projection
-from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.letters.form_records import (
+    OFFICER,
+    RECORD,
+    SCHEDULE,
+    assert_in_order,
+    make_record,
+    read_pages,
+)
 from tests.support.letters.images import make_png
+from tests.support.pdf.examples import make_projection
+from tests.support.pdf.poppler import extract_pdf_text
 
 SIGNER = {
     "name": "川原 翔太",

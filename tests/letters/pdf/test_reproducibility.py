@@ -7,9 +7,9 @@ every issued letter fail. For a deliberate change, increase `layouts.CURRENT` an
 import pytest
 
 from portal.letters.pdf.letter import render_letter_pdf
-from tests.drafting.letters import ENGLISH, JAPANESE, import_document
-from tests.lib.pdf.examples import make_sample_letter, make_schedule_csv
+from tests.support.drafting.letters import ENGLISH, JAPANESE, import_document
 from tests.support.letters.digests import document_digest
+from tests.support.pdf.examples import make_sample_letter, make_schedule_csv
 
 
 @pytest.mark.parametrize(

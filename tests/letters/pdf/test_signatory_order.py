@@ -8,8 +8,8 @@ import pytest
 from portal.letters.pdf.letter import render_copy_pdf, render_letter_pdf
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import Consent, EditionKind, Signatory, build_full_record
-from tests.letters.record_examples import SALT, make_letter_content
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.letters.record_examples import SALT, make_letter_content
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 
 pytestmark = pytest.mark.integration
 

@@ -10,7 +10,7 @@ from PIL import Image, ImageChops
 
 from portal.letters.pdf.page_template import WIDTH
 from tests.letters.specimens import DPI, GOLDEN, SPECIMENS, build_contact_sheet, rasterize_pages
-from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.programs import require_program
 
 BLOCK = 6

@@ -5,8 +5,8 @@ from hypothesis import given
 
 from portal.document.plain_text import parse_source
 from tests.drafting.strategies import letter_texts
-from tests.lib.pdf.poppler import extract_pdf_pages
 from tests.support.letters.long_table import LONG_TABLE, render
+from tests.support.pdf.poppler import extract_pdf_pages
 
 
 @pytest.mark.integration

@@ -11,8 +11,8 @@ from portal.letters.pdf.parts.body import layout_signed_text
 from portal.letters.pdf.parts.signature import layout_signature_block
 from portal.lib.pdf.canvas import BLACK, PdfCanvas
 from portal.lib.pdf.pagination import TextBlock
-from tests.letters.pdf.form_records import RECORD, make_record, read_pages
-from tests.lib.pdf.examples import make_projection
+from tests.support.letters.form_records import RECORD, make_record, read_pages
+from tests.support.pdf.examples import make_projection
 
 
 def list_text_blocks(record, language="en"):

@@ -9,8 +9,8 @@ import pytest
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import CountersignatureRecord, EditionKind, ExhibitRecord, build_full_record
-from tests.letters.record_examples import SALT, SIGNATORIES, make_letter_content
-from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.letters.record_examples import SALT, SIGNATORIES, make_letter_content
+from tests.support.pdf.poppler import extract_pdf_text
 
 SUMMER, WINTER, TITLE = "2025-07-01T03:04:05Z", "2025-12-01T03:04:05Z", {"en": "Capture", "ja": "画面"}
 

@@ -7,7 +7,7 @@ from portal.letters.pdf.parts.schedule import layout_schedule
 from portal.letters.record.schedule import ScheduleRow
 from portal.lib.pdf.pagination import TextBlock
 from portal.lib.pdf.tables import GroupHeading, TableBlock
-from tests.lib.pdf.examples import make_projection
+from tests.support.pdf.examples import make_projection
 
 URL = "https://herald.example/fees"
 WORK = ScheduleRow(0, ("Elm",), ("Elm",), "Fees", "", "", "", None, ())

@@ -9,9 +9,6 @@ from portal import db
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.letters.preflight import service as preflight
-from tests.application.html_checks import ValidatingClient
-from tests.identity.pages import small_app
-from tests.signoffs.scenario import start_of_minute
 from tests.support.scenarios.voting_site import Site
 
 
@@ -63,7 +60,5 @@ class Portal(Site):
 
 
 @pytest.fixture
-def portal(tmp_path, sqlite_database, make_scenario):
-    app = small_app(tmp_path / "data")
-    app.test_client_class = ValidatingClient
-    return Portal(app, make_scenario(3, at=start_of_minute()))
+def portal(app, sqlite_database, make_scenario):
+    return Portal(app, make_scenario(3, now=True))

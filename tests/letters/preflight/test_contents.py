@@ -19,10 +19,10 @@ from portal.signoffs.rounds.closing import close_round
 from portal.works.claims.service import mark_joint
 from portal.works.fields.work import WorkListing
 from portal.works.submissions.review import accept_submission
-from tests.identity.pages import small_app
-from tests.letters.world import open_test_installation
-from tests.signoffs.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
+from tests.support.app import create_test_app
+from tests.support.installations import open_test_installation
 from tests.support.letters.countersigning import sign_and_issue
+from tests.support.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
 from tests.support.scenarios.comments import post_comment
 from tests.support.scenarios.voting_site import Site
 from tests.support.scenarios.works_lists import OLD, list_claim_keys, run_as, submit
@@ -127,7 +127,10 @@ def test_contents_match_the_sealed_editions(installation):
 @pytest.mark.usefixtures("layout_8")
 def test_status_shows_officers_and_other_staff_the_lines_that_are_not_zero(tmp_path):
     scenario = build_mixed_letter()
-    site, lists = Site(small_app(tmp_path / "data"), scenario), f"/campaigns/{scenario.campaign_id}/works"
+    site, lists = (
+        Site(create_test_app(tmp_path / "data"), scenario),
+        f"/campaigns/{scenario.campaign_id}/works",
+    )
     expected = {
         "2 works listed publicly": lists,
         "3 works listed for the recipient only": lists,
@@ -159,7 +162,7 @@ def test_closing_keeps_title_matches_and_warns_of_each_disputed_entry(installati
     open_round(scenario)
     scenario.sign(0)
     scenario.sign(1, consents={**CONSENTS, "listing": "withheld"})
-    site = Site(small_app(tmp_path / "data"), scenario)
+    site = Site(create_test_app(tmp_path / "data"), scenario)
     assert "2 works list entries will be left out" in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
     db.run(close_round, scenario.staff, round_id=scenario.round.id)
     counts = read_contents(scenario, installation).works
@@ -223,7 +226,7 @@ def test_status_summary_shows_reservations_and_open_comments(tmp_path, reservati
     open_round(scenario, reservations)
     scenario.sign(1, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
     scenario.carry(0)
-    site = Site(small_app(tmp_path / "data"), scenario)
+    site = Site(create_test_app(tmp_path / "data"), scenario)
     assert f"Signatories ({signatories})" in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
     assert read_summary(site, scenario.staff) == {
         line: "#reservations",

@@ -14,8 +14,8 @@ from portal.letters.record.editions import editions_differ, project_record
 from portal.letters.record.schedule import build_schedule_workbook, read_schedule
 from portal.letters.record.schema import EditionKind, ExhibitRecord, build_full_record
 from portal.signoffs.rounds.frame import redact_frame
-from tests.letters.record_examples import SIGNATORIES, WORKS, make_letter_content
-from tests.letters.seal_examples import AT
+from tests.support.letters.record_examples import SIGNATORIES, WORKS, make_letter_content
+from tests.support.letters.seal_examples import AT
 
 OPAQUE = re.compile(r"[0-9a-f]{32,}")
 READERS = ("addressee", "public", "receipt", "log")

@@ -8,7 +8,7 @@ import pytest
 from portal.letters.record.disclosure import Effect, find_disclosures
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind, ExhibitRecord, ScheduledWork, build_full_record
-from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
+from tests.support.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
 
 EXHIBIT = ExhibitRecord(
     title={"en": "A clip"},

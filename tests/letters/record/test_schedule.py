@@ -12,10 +12,10 @@ from hypothesis import strategies as st
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record import editions, schema
 from portal.letters.record.schedule import ScheduleRow, build_schedule_workbook, read_schedule, write_schedule
-from tests.letters.record_examples import SALT, SIGNATORIES, make_letter_content
-from tests.letters.seal_examples import AT
-from tests.lib.pdf.examples import make_sample_letter
-from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.letters.record_examples import SALT, SIGNATORIES, make_letter_content
+from tests.support.letters.seal_examples import AT
+from tests.support.pdf.examples import make_sample_letter
+from tests.support.pdf.poppler import extract_pdf_text
 
 TITLES = ("=SUM(A1)", "+Anima", "-Zero-", "@Home", "'=Quoted", "'Tis Spring")
 ROWS = [

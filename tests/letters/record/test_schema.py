@@ -21,7 +21,7 @@ from portal.letters.record.schema import (
     build_schedule_csv,
     compute_commitment,
 )
-from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
+from tests.support.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
 from tests.support.mentions import list_disclosed
 
 

@@ -18,8 +18,8 @@ from portal.letters.issuance.archive import archive_issue
 from portal.letters.verification.service import check_upload
 from portal.web.access import PUBLIC, get_endpoint_access
 from tests.letters.authorities import FakeAuthorities
-from tests.signoffs.scenario import CONSENTS
 from tests.support.disclosure import Campaign
+from tests.support.scenario import CONSENTS
 
 NOTICE, REASON = "The harbour was misnamed.", "Talks have resumed."
 UNKNOWN = "sha256:" + "0" * 64

@@ -21,19 +21,16 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.rounds.closing import close_round
 from portal.status import progress, todo
-from tests.application.small_app import client_of, small_app
-from tests.letters.world import open_test_installation
-from tests.signoffs.scenario import CONSENTS
+from tests.support.app import client_of, create_test_app
+from tests.support.installations import open_test_installation
+from tests.support.scenario import CONSENTS
+
+pytestmark = pytest.mark.scenario(count=4, officers=1)
 
 
 @pytest.fixture
 def installation(tmp_path):
     return open_test_installation(tmp_path / "installation")
-
-
-@pytest.fixture
-def scenario(database, make_scenario):
-    return make_scenario(4, officers=1)
 
 
 def issue_letter(scenario, installation, *signers, unnamed=()):
@@ -101,14 +98,14 @@ def test_the_survivor_of_a_chain_of_merges_keeps_the_letter(scenario, installati
     for actor, signoff_id in ((survivor, other_receipt), (signatory(scenario, 2), receipt)):
         with pytest.raises(NotFound):
             db.read(signoffs.get_receipt, actor, signoff_id=signoff_id)
-    with small_app(tmp_path, database) as app:
-        client, round_path = client_of(app, survivor), f"/rounds/{issue.round_id}"
-        for path in (f"/signoffs/{receipt}", f"{round_path}/withdraw", f"/issues/{issue.id}/name"):
-            assert client.get(path).status_code == 200, path
-        assert f"/issues/{issue.id}" in client.get("/", follow_redirects=True).text
-        assert f"/issues/{issue.id}/name" in client.get(f"/issues/{issue.id}").text
-        assert f"{round_path}/withdraw" in client.get(f"{round_path}/sign").text
-        document = scenario.withdraw(-1).document
+    app = create_test_app(tmp_path)
+    client, round_path = client_of(app, survivor), f"/rounds/{issue.round_id}"
+    for path in (f"/signoffs/{receipt}", f"{round_path}/withdraw", f"/issues/{issue.id}/name"):
+        assert client.get(path).status_code == 200, path
+    assert f"/issues/{issue.id}" in client.get("/", follow_redirects=True).text
+    assert f"/issues/{issue.id}/name" in client.get(f"/issues/{issue.id}").text
+    assert f"{round_path}/withdraw" in client.get(f"{round_path}/sign").text
+    document = scenario.withdraw(-1).document
     assert verify_receipt(document)
     assert document["act"]["member"]["id"] == scenario.member_ids[0]
     assert document["act"]["merged_into"] == survivor.member_id
@@ -157,24 +154,24 @@ def test_merged_company_withdraws_only_the_selected_signatures(scenario, install
     def open_form():
         return lxml.html.fromstring(client.get(path).text).xpath("//main//form")[0]
 
-    with small_app(tmp_path, database) as app:
-        client = client_of(app, signatory(scenario, 0))
-        old_tab = dict(open_form().form_values())
-        merge(scenario, 1, 0)
-        for selected in ([], [competitor], [named, competitor]):
-            page = client.post(path, data={**old_tab, "signatures": selected}).text
-            assert get_total() == 3
-            assert "Select the signatures to withdraw." in page
-        form = open_form()
-        assert form.xpath(".//input[@name='signatures'][not(@checked)]/@value") == [named, unnamed]
-        for _ in range(2):
-            assert client.post(path, data=dict(form.form_values(), signatures=named)).status_code == 303
-        client.post(path, data=old_tab)
-        assert get_total() == 2
+    app = create_test_app(tmp_path)
+    client = client_of(app, signatory(scenario, 0))
+    old_tab = dict(open_form().form_values())
+    merge(scenario, 1, 0)
+    for selected in ([], [competitor], [named, competitor]):
+        page = client.post(path, data={**old_tab, "signatures": selected}).text
+        assert get_total() == 3
+        assert "Select the signatures to withdraw." in page
+    form = open_form()
+    assert form.xpath(".//input[@name='signatures'][not(@checked)]/@value") == [named, unnamed]
+    for _ in range(2):
+        assert client.post(path, data=dict(form.form_values(), signatures=named)).status_code == 303
+    client.post(path, data=old_tab)
+    assert get_total() == 2
 
-        assert path in client.get(f"/rounds/{issue.round_id}/sign").text
-        client.post(path, data=dict(open_form().form_values(), signatures=unnamed))
-        assert get_total() == 1
+    assert path in client.get(f"/rounds/{issue.round_id}/sign").text
+    client.post(path, data=dict(open_form().form_values(), signatures=unnamed))
+    assert get_total() == 1
 
 
 @pytest.mark.integration

@@ -6,9 +6,9 @@ from portal import db
 from portal.letters.register.emails import iter_recipients
 from portal.people import member_merge
 from portal.signoffs.requests.service import request_signature
-from tests.signoffs.requests.helpers import EMAIL, open_vote, send_request
-from tests.signoffs.scenario import DUE, LATER, start_of_minute
 from tests.support.disclosure import Campaign
+from tests.support.scenario import DUE, LATER
+from tests.support.signoffs.requests import EMAIL, open_vote, send_request
 
 
 def list_recipients(scenario):
@@ -18,7 +18,7 @@ def list_recipients(scenario):
 
 
 def test_former_signer_who_was_kept_copied_is_emailed(database, make_scenario):
-    scenario = open_vote(make_scenario(at=start_of_minute()))
+    scenario = open_vote(make_scenario(now=True))
     send_request(scenario)
     ids = {"round_id": scenario.round.id, "member_id": scenario.member_ids[0]}
     db.run(
@@ -28,7 +28,7 @@ def test_former_signer_who_was_kept_copied_is_emailed(database, make_scenario):
 
 
 def test_supporter_of_an_earlier_text_is_emailed(database, make_scenario):
-    scenario = open_vote(make_scenario(at=start_of_minute()))
+    scenario = open_vote(make_scenario(now=True))
     (supporter,) = scenario.support("Tide Guild")
     scenario.carry()
     scenario.publish(change=lambda _code, text: text.replace(DUE, LATER))

@@ -9,10 +9,10 @@ from portal.drafting import service as drafting
 from portal.drafting.composition.brief import brief_from_toml
 from portal.letters import service
 from portal.letters.verification import service as verification
-from tests.application.small_app import client_of, small_app, submit
-from tests.letters.world import open_test_installation
-from tests.signoffs.scenario import EXAMPLE
+from tests.support.app import client_of, submit
+from tests.support.installations import open_test_installation
 from tests.support.letters.superseding import issued
+from tests.support.scenario import EXAMPLE
 
 
 def two_letters(scenario, installation):
@@ -49,19 +49,14 @@ def test_verdict_and_log_of_a_superseded_letter_name_its_successor(database, mak
 
 
 @pytest.mark.integration
-def test_staff_can_select_a_successor_when_withdrawing_a_letter(tmp_path, database, make_scenario):
-    with small_app(tmp_path, database) as app:
-        scenario = make_scenario()
-        first, second = two_letters(scenario, app.extensions["rensho-installation"])
-        staff, page = client_of(app, scenario.staff), f"/issues/{first.id}"
-        assert f'<option value="{second.reference}">' in staff.get(page).text
-        assert 'name="successor"' not in staff.get(f"/issues/{second.id}").text
-        assert (
-            submit(
-                staff, f"{page}/withdraw", on=page, reason="Wider.", successor=second.reference
-            ).status_code
-            == 303
-        )
-        assert (
-            f'href="/verify/{second.reference}"' in app.test_client().get(f"/verify/{first.reference}").text
-        )
+def test_staff_can_select_a_successor_when_withdrawing_a_letter(app, make_scenario):
+    scenario = make_scenario()
+    first, second = two_letters(scenario, app.extensions["rensho-installation"])
+    staff, page = client_of(app, scenario.staff), f"/issues/{first.id}"
+    assert f'<option value="{second.reference}">' in staff.get(page).text
+    assert 'name="successor"' not in staff.get(f"/issues/{second.id}").text
+    assert (
+        submit(staff, f"{page}/withdraw", on=page, reason="Wider.", successor=second.reference).status_code
+        == 303
+    )
+    assert f'href="/verify/{second.reference}"' in app.test_client().get(f"/verify/{first.reference}").text

@@ -29,15 +29,14 @@ from portal.signoffs.requests import tokens
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.sign_on import supporters
 from portal.signoffs.sign_on.links import open_link
-from tests.application.small_app import client_of
 from tests.bench.query_counter import count_queries
-from tests.letters.register.issued import issue_open_vote
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
-from tests.signoffs.requests.helpers import client_with, configure, open_vote, start_code_session
-from tests.signoffs.scenario import start_of_minute
+from tests.support.app import client_of
 from tests.support.arguments import countersigning_arguments
+from tests.support.letters.issued import issue_open_vote
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.link_signer import get_signer_actor
+from tests.support.signoffs.requests import client_with, configure, open_vote, start_code_session
 
 NAMING = {"Tide Guild": Naming.public, "Quiet Guild": Naming.unnamed, "Gone Guild": Naming.public}
 
@@ -49,7 +48,7 @@ def withdraw(scenario, actor):
 @pytest.fixture
 def signed(app, make_scenario):
     """An issued letter, and its supporters as actors. Gone Guild withdrew before the letter had a number."""
-    scenario = open_vote(make_scenario(at=start_of_minute()))
+    scenario = open_vote(make_scenario(now=True))
     shown = scenario.shown(scenario.member_ids[0])
     answers = [
         supporters.SignOnAnswer(
@@ -147,7 +146,7 @@ def test_certificate_and_receipt_say_how_a_supporter_signed(signed):
 
 @pytest.mark.integration
 def test_letter_with_only_supporters_is_sealed_and_claims_no_quorum(app, make_scenario):
-    scenario, installation = make_scenario(at=start_of_minute()), app.extensions["rensho-installation"]
+    scenario, installation = make_scenario(now=True), app.extensions["rensho-installation"]
     options = LetterOptions(locations=True)
     db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options)
     scenario.open("no minimum", deadline=scenario.staff.at + timedelta(days=3), only=())
@@ -169,7 +168,7 @@ def test_letter_with_only_supporters_is_sealed_and_claims_no_quorum(app, make_sc
 
 
 def test_supporters_link_leads_to_the_public_edition_only(app, make_scenario):
-    scenario = open_vote(make_scenario(at=start_of_minute()))
+    scenario = open_vote(make_scenario(now=True))
     configure(members_get_addressee_edition=True)
     (link,) = db.run(tokens.create_links, scenario.staff, [scenario.support("Tide Guild")[0].request_id])
     issued = issue_open_vote(app, scenario)
@@ -188,7 +187,7 @@ def test_supporters_link_leads_to_the_public_edition_only(app, make_scenario):
 def test_queries_to_issue_bundle_and_withdraw_do_not_grow_with_supporters(app, make_scenario, monkeypatch):
     monkeypatch.setattr(issuance, "render_letter_pdf", lambda projection, *_: repr(projection).encode())
     monkeypatch.setattr(issuance, "seal_pdf", lambda pdf, *_, **__: pdf)
-    issued = issue_open_vote(app, open_vote(make_scenario(at=start_of_minute())))
+    issued = issue_open_vote(app, open_vote(make_scenario(now=True)))
     scenario, installation = issued.scenario, app.extensions["rensho-installation"]
 
     def count_statements(size):

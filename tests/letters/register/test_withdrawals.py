@@ -17,9 +17,11 @@ from portal.letters.verification import service as verification
 from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.tally import get_tally
-from tests.application.small_app import client_of, small_app
-from tests.letters.world import open_test_installation
-from tests.signoffs.scenario import AT, CONSENTS
+from tests.support.app import client_of
+from tests.support.installations import open_test_installation
+from tests.support.scenario import AT, CONSENTS
+
+pytestmark = pytest.mark.scenario(count=5, officers=1)
 
 LATER = AT + timedelta(days=3)
 NAMING = ("public", "addressee", "unnamed", "public")
@@ -45,11 +47,6 @@ def reserve_letter(scenario, installation):
         installation=installation,
         accept_empty_annex=True,
     )
-
-
-@pytest.fixture
-def scenario(database, make_scenario):
-    return make_scenario(5, officers=1)
 
 
 def list_withdrawals(scenario, issue):
@@ -130,41 +127,36 @@ def test_member_without_a_current_approval_cannot_withdraw(scenario, installatio
 
 
 @pytest.mark.integration
-def test_pages_and_api_count_withdrawals_and_publicly_name_only_consenting_members(
-    tmp_path, database, make_scenario
-):
-    with small_app(tmp_path, database) as app:
-        installation, scenario = app.extensions["rensho-installation"], make_scenario(5, officers=1)
-        issue = reserve_letter(scenario, installation)
-        issuance.seal_issue(scenario.staff, issue_id=issue.id, installation=installation)
-        db.run(service.publish_issue, scenario.staff, issue_id=issue.id)
-        scenario.withdraw(0, at=LATER)
-        scenario.withdraw(1, at=LATER)
-        record = db.read(service.get_full_record, scenario.staff, issue.id)
-        names = {item["member"]: item["names"]["en"] for item in record["signatories"]["named"]}
-        public_name, hidden_name = (names[item] for item in scenario.member_ids[:2])
-        anonymous, reference = app.test_client(), issue.reference
-        for path in (f"/letters/{reference}", f"/verify/{reference}", f"/api/v1/letters/{reference}"):
-            page = anonymous.get(path).text
-            assert public_name in page, path
-            assert hidden_name not in page, path
-        assert "2 members have withdrawn" in anonymous.get(f"/letters/{reference}").text
-        result = json.loads(anonymous.get(f"/api/v1/letters/{reference}").text)["withdrawn_since"]
-        assert (result["total"], len(result["named"])) == (2, 1)
-        public = next(
-            item
-            for item in db.read(service.get_issue, scenario.staff, issue.id).editions
-            if item.edition == "public"
-        )
-        report = verification.check_upload(
-            installation.files.get(public.file_digest), installation=installation
-        )
-        assert report.genuine
-        assert "2 members have withdrawn" in "\n".join(report.lines("en"))
-        assert report.as_json("en")["withdrawn_since"]["total"] == 2
-        staff_client = client_of(app, scenario.staff)
-        assert f"2 signatories have withdrawn their signatures from {reference}" in staff_client.get("/").text
-        staff_page = staff_client.get(f"/issues/{issue.id}").text
-        assert public_name in staff_page
-        assert hidden_name in staff_page
-        assert "Create supplement" in staff_page
+def test_pages_and_api_count_withdrawals_and_publicly_name_only_consenting_members(app, make_scenario):
+    installation, scenario = app.extensions["rensho-installation"], make_scenario(5, officers=1)
+    issue = reserve_letter(scenario, installation)
+    issuance.seal_issue(scenario.staff, issue_id=issue.id, installation=installation)
+    db.run(service.publish_issue, scenario.staff, issue_id=issue.id)
+    scenario.withdraw(0, at=LATER)
+    scenario.withdraw(1, at=LATER)
+    record = db.read(service.get_full_record, scenario.staff, issue.id)
+    names = {item["member"]: item["names"]["en"] for item in record["signatories"]["named"]}
+    public_name, hidden_name = (names[item] for item in scenario.member_ids[:2])
+    anonymous, reference = app.test_client(), issue.reference
+    for path in (f"/letters/{reference}", f"/verify/{reference}", f"/api/v1/letters/{reference}"):
+        page = anonymous.get(path).text
+        assert public_name in page, path
+        assert hidden_name not in page, path
+    assert "2 members have withdrawn" in anonymous.get(f"/letters/{reference}").text
+    result = json.loads(anonymous.get(f"/api/v1/letters/{reference}").text)["withdrawn_since"]
+    assert (result["total"], len(result["named"])) == (2, 1)
+    public = next(
+        item
+        for item in db.read(service.get_issue, scenario.staff, issue.id).editions
+        if item.edition == "public"
+    )
+    report = verification.check_upload(installation.files.get(public.file_digest), installation=installation)
+    assert report.genuine
+    assert "2 members have withdrawn" in "\n".join(report.lines("en"))
+    assert report.as_json("en")["withdrawn_since"]["total"] == 2
+    staff_client = client_of(app, scenario.staff)
+    assert f"2 signatories have withdrawn their signatures from {reference}" in staff_client.get("/").text
+    staff_page = staff_client.get(f"/issues/{issue.id}").text
+    assert public_name in staff_page
+    assert hidden_name in staff_page
+    assert "Create supplement" in staff_page

@@ -32,6 +32,6 @@ def test_importing_the_module_initializes_all_asn1_types(module):
 
 
 def test_seal_certificate_is_fully_parsed_before_threads_share_it():
-    from tests.letters.seal_examples import get_test_sealer
+    from tests.support.letters.seal_examples import get_test_sealer
 
     assert get_test_sealer().signer.signing_cert._native is not None

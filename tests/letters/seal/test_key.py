@@ -14,10 +14,9 @@ from portal.letters.models import LetterNumber
 from portal.letters.seal.signer import SealKeyError, load_sealer
 from portal.letters.verification import service as verification
 from tests.letters.authorities import FakeAuthorities
-from tests.letters.world import open_test_installation
-from tests.signoffs.rounds.review_form import read_review_form
-from tests.signoffs.scenario import AT
-from tests.support.scenarios.voting_site import site  # noqa: F401 - the fixture
+from tests.support.installations import open_test_installation
+from tests.support.scenario import AT
+from tests.support.signoffs.review_form import read_review_form
 
 
 def make_installation(tmp_path, ends) -> Installation:
@@ -89,7 +88,7 @@ def test_seal_health_reports_upcoming_expiry_and_a_missing_key_file(tmp_path):
 
 
 @pytest.mark.variation
-def test_missing_seal_file_is_reported_before_a_vote_opens(site, tmp_path):  # noqa: F811
+def test_missing_seal_file_is_reported_before_a_vote_opens(site, tmp_path):
     path = f"/drafts/{site.scenario.letter_id}/review"
     assert "Seal file" not in site.get(site.scenario.staff, path)
     (tmp_path / "data/keys/seal.p12").unlink()

@@ -31,9 +31,9 @@ from portal.letters.verification.pdf_reader import SealedPdf
 from portal.ops.monitoring import checks
 from tests.letters.authorities import FakeAuthorities
 from tests.letters.seal.pki import to_der
-from tests.letters.seal_examples import AT, make_example_projection, render_stub_pdf
-from tests.letters.world import open_test_installation
+from tests.support.installations import open_test_installation
 from tests.support.letters.finished_pdf import FIRST_PAGE, project, render
+from tests.support.letters.seal_examples import AT, make_example_projection, render_stub_pdf
 
 
 @pytest.fixture(scope="module")

@@ -18,8 +18,8 @@ from portal.letters.seal.signer import SealKeyError, seal_pdf
 from portal.letters.seal.trial import check_sealer
 from portal.letters.verification.verdict import StepName, StepOutcome
 from tests.letters.authorities import FakeAuthorities
-from tests.letters.seal_examples import AT, make_example_projection, render_stub_pdf
-from tests.letters.world import open_test_installation
+from tests.support.installations import open_test_installation
+from tests.support.letters.seal_examples import AT, make_example_projection, render_stub_pdf
 from tests.support.programs import require_program, softhsm
 from tests.support.verification import verify_bytes
 

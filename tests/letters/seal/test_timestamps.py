@@ -13,8 +13,8 @@ from portal.letters.seal.signer import seal_pdf
 from portal.letters.seal.timestamps import TimestampAuthority, TimestampError, call_with_failover
 from portal.notifications import delivery, mailer
 from tests.letters.authorities import INVALID, SLOW, FakeAuthorities
-from tests.letters.seal_examples import AT, get_test_sealer, make_example_projection, render_stub_pdf
-from tests.letters.world import open_test_installation
+from tests.support.installations import open_test_installation
+from tests.support.letters.seal_examples import AT, get_test_sealer, make_example_projection, render_stub_pdf
 from tests.support.letters.timestamps import verify
 
 UNREACHABLE_URL = "http://127.0.0.1:9/"

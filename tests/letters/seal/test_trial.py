@@ -13,7 +13,7 @@ from portal.letters.seal.trial import check_sealer
 from portal.letters.verification.service import check_seal_health
 from portal.letters.verification.signature import PinnedCertificate
 from tests.letters.seal.pki import to_der
-from tests.letters.world import open_test_installation
+from tests.support.installations import open_test_installation
 
 NOW = datetime.now(UTC)
 

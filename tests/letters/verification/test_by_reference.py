@@ -9,21 +9,21 @@ from flask import Flask
 from portal import db
 from portal.identity.rate_limits import LIMITS
 from portal.letters import service
-from tests.conftest import make_actor
-from tests.correspondence.conftest import (
+from tests.support.actors import make_actor
+from tests.support.correspondence.publication import publish
+from tests.support.correspondence.rows import (
     PROJECTION,
     SEALED,
     CorrespondenceFixture,
     create_correspondence_fixture,
 )
-from tests.support.correspondence.publication import publish
 
 REFERENCE = "ABC-2026-0001"
 CONFIDENTIAL_TEXTS = ("Prompt Pictures", "Your video model", "Signatories", "36", "髙橋", "Takahashi")
 
 
 @pytest.fixture
-def scenario(app: Flask, monkeypatch: pytest.MonkeyPatch) -> CorrespondenceFixture:
+def self_sealed_rows(app: Flask, monkeypatch: pytest.MonkeyPatch) -> CorrespondenceFixture:
     monkeypatch.setitem(PROJECTION, "seal", {"self_made": True})
     return create_correspondence_fixture()
 
@@ -40,7 +40,7 @@ def extract_main(page: str) -> str:
 @pytest.mark.variation
 @pytest.mark.parametrize("path", [f"/verify/{REFERENCE}", f"/verify?reference={REFERENCE}"])
 def test_lookup_of_an_unpublished_letter_shows_only_state_and_date(
-    app: Flask, scenario: CorrespondenceFixture, path: str
+    app: Flask, self_sealed_rows: CorrespondenceFixture, path: str
 ) -> None:
     entry = find_entry()
     assert (entry.reference, entry.state, entry.date, entry.is_published) == (
@@ -64,9 +64,9 @@ def test_lookup_of_an_unpublished_letter_shows_only_state_and_date(
 @pytest.mark.variation
 @pytest.mark.parametrize("path", [f"/verify/{REFERENCE}", f"/verify?reference={REFERENCE}"])
 def test_lookup_of_a_published_letter_shows_addressee_and_subject(
-    app: Flask, scenario: CorrespondenceFixture, path: str
+    app: Flask, self_sealed_rows: CorrespondenceFixture, path: str
 ) -> None:
-    publish(app, scenario)
+    publish(app, self_sealed_rows)
     assert find_entry().is_published
     page = extract_main(app.test_client().get(path).text)
     assert "Prompt Pictures Inc." in page
@@ -74,7 +74,7 @@ def test_lookup_of_a_published_letter_shows_addressee_and_subject(
     assert f'href="/letters/{REFERENCE}"' in page
 
 
-def test_reference_is_found_however_it_is_typed(app: Flask, scenario: CorrespondenceFixture) -> None:
+def test_reference_is_found_however_it_is_typed(app: Flask, self_sealed_rows: CorrespondenceFixture) -> None:
     client = app.test_client()
     for typed in ("abc-2026-0001.", "ａｂｃー２０２６ー０００１。", "ABC 2026 0001", "(ABC ‑ 2026−00 01)"):
         for path in (f"/verify/{typed}", f"/verify?reference={typed}"):
@@ -87,7 +87,7 @@ def test_reference_is_found_however_it_is_typed(app: Flask, scenario: Correspond
 
 @pytest.mark.variation
 def test_lookup_shows_the_withdrawal_reason_only_for_a_published_letter(
-    app: Flask, scenario: CorrespondenceFixture
+    app: Flask, self_sealed_rows: CorrespondenceFixture
 ) -> None:
     """The withdrawal itself is shown. Before publication, the reason requires the file."""
     import sqlalchemy as sa
@@ -98,13 +98,13 @@ def test_lookup_shows_the_withdrawal_reason_only_for_a_published_letter(
     page = extract_main(app.test_client().get(f"/verify/{REFERENCE}").text)
     assert "This letter is no longer in effect." in page
     assert [word for word in CONFIDENTIAL_TEXTS if word in page] == []
-    publish(app, scenario, "withdrawn", "Agreed.")
+    publish(app, self_sealed_rows, "withdrawn", "Agreed.")
     assert "Agreed." in app.test_client().get(f"/verify/{REFERENCE}").text
 
 
 @pytest.mark.variation
 def test_lookup_by_file_digest_reveals_an_unpublished_letter(
-    app: Flask, scenario: CorrespondenceFixture
+    app: Flask, self_sealed_rows: CorrespondenceFixture
 ) -> None:
     from portal.core.digest import digest_bytes
 
@@ -115,10 +115,10 @@ def test_lookup_by_file_digest_reveals_an_unpublished_letter(
 
 
 def test_lookups_of_unknown_references_are_rate_limited(
-    app: Flask, scenario: CorrespondenceFixture, monkeypatch
+    app: Flask, self_sealed_rows: CorrespondenceFixture, monkeypatch
 ) -> None:
     monkeypatch.setitem(LIMITS, "reference", (replace(LIMITS["reference"][0], free=2),))
-    publish(app, scenario)
+    publish(app, self_sealed_rows)
     client = app.test_client()
     statuses = [client.get(f"/verify/ABC-2026-100{number}").status_code for number in range(6)]
     assert statuses[:2] == [404, 404]

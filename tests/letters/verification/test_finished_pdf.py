@@ -19,9 +19,6 @@ from portal.letters.verification.pdf_reader import serialize_uncompressed
 from portal.letters.verification.verdict import StepName
 from portal.lib.pdf.append import check_appendable
 from portal.lib.pdf.images import describe_image
-from tests.letters.forgeries.genuine import CHART
-from tests.letters.pdf.form_records import assert_in_order
-from tests.letters.seal_examples import AT, LOG, get_test_sealer, make_log_entry, make_log_proof
 from tests.support.letters.finished_pdf import (
     APPROVED,
     FIRST_PAGE,
@@ -31,6 +28,9 @@ from tests.support.letters.finished_pdf import (
     read_pages,
     render,
 )
+from tests.support.letters.form_records import assert_in_order
+from tests.support.letters.record_examples import CHART
+from tests.support.letters.seal_examples import AT, LOG, get_test_sealer, make_log_entry, make_log_proof
 from tests.support.verification import verify_bytes
 
 

@@ -29,7 +29,7 @@ from tests.letters.forgeries import (
     structure,
 )
 from tests.letters.forgeries.genuine import get_genuine_letters, render_unsealed
-from tests.letters.seal_examples import LOG, get_test_sealer
+from tests.support.letters.seal_examples import LOG, get_test_sealer
 from tests.support.tiers import SOAK
 from tests.support.verification import verify_bytes
 

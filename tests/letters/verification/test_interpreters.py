@@ -29,8 +29,8 @@ from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME, render_receipt_p
 from portal.signoffs.receipts.pdf_verification import SPECIMENS as RECEIPTS
 from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from tests.letters.forgeries.genuine import make_seal_facts, render_unsealed
-from tests.letters.seal_examples import AT, get_test_sealer
-from tests.lib.pdf.examples import make_sample_letter
+from tests.support.letters.seal_examples import AT, get_test_sealer
+from tests.support.pdf.examples import make_sample_letter
 from tests.support.verification import verify_bytes
 
 compress = zlib.compress

@@ -15,8 +15,8 @@ from portal.letters.issuance import service as issuance
 from portal.letters.register.certificates import get_log_vkey
 from portal.letters.verification import service as verification
 from portal.letters.verification.verdict import StepOutcome
-from tests.letters.seal_examples import get_test_sealer
-from tests.letters.world import open_test_installation
+from tests.support.installations import open_test_installation
+from tests.support.letters.seal_examples import get_test_sealer
 from tests.support.verification import verify_bytes
 
 pytestmark = pytest.mark.integration

@@ -5,7 +5,7 @@ import sqlalchemy as sa
 
 from portal.letters.verification import service as verification
 from portal.letters.verification.verdict import Verdict, VerificationStatus
-from tests.letters.world import open_test_installation
+from tests.support.installations import open_test_installation
 from tests.support.letters.superseding import issued
 
 

@@ -25,18 +25,18 @@ from portal.letters.verification.verdict import StepName
 from portal.lib.pdf.text.font_files import load_font_catalogue
 from portal.signoffs.receipts.pdf import LAYOUTS
 from portal.signoffs.receipts.pdf_verification import SPECIMENS as RECEIPTS
-from tests.cli.runner import run_command
 from tests.letters.forgeries.genuine import (
     make_issue_entry,
     make_log_proofs,
     make_seal_facts,
     make_sealed_edition,
 )
-from tests.letters.record_examples import SALT, SIGNATORIES, make_letter_content
-from tests.letters.seal_examples import AT, LOG, get_test_sealer
+from tests.support.cli.runner import run_command
+from tests.support.client import Browser
+from tests.support.letters.record_examples import SALT, SIGNATORIES, make_letter_content
 from tests.support.letters.rendering_changes import bypass_sandbox, change_rendering
+from tests.support.letters.seal_examples import AT, LOG, get_test_sealer
 from tests.support.letters.verifier import register_of, verify
-from tests.upgrade.client import Browser
 
 LETTER_LAYOUTS = range(OLDEST_LAYOUT, LAYOUT + 1)
 IMPORTED_WITHOUT_EFFECT = {

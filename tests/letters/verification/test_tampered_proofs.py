@@ -11,7 +11,7 @@ from portal.letters.verification.signature import PinnedCertificate, find_signat
 from portal.letters.verification.verdict import StepOutcome
 from tests.audit.tampered_proofs import generate_tampered_proofs
 from tests.letters.forgeries.genuine import make_log_proofs
-from tests.letters.seal_examples import (
+from tests.support.letters.seal_examples import (
     LOG,
     get_test_sealer,
     make_log_entry,

@@ -26,7 +26,7 @@ from portal.letters.verification.verdict import (
     serialize_verdict,
 )
 from portal.letters.verification.verifier import check_register, verify_in_subprocess
-from tests.letters.seal_examples import (
+from tests.support.letters.seal_examples import (
     AT,
     LOG,
     get_test_sealer,

@@ -12,7 +12,7 @@ from portal.core.paths import PACKAGE_DIR
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record.schema import CountersignatureRecord, EditionKind, ExhibitRecord
 from portal.letters.seal.signer import seal_pdf
-from tests.letters.seal_examples import (
+from tests.support.letters.seal_examples import (
     AT,
     LOG,
     get_test_sealer,

@@ -14,8 +14,8 @@ from pyhanko.pdf_utils.reader import PdfFileReader
 from portal.config.settings import ROOT
 from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.icc import build_srgb_profile
-from tests.lib.pdf.poppler import check_with_qpdf
 from tests.support.pdf.metadata import DATA, METADATA, document, resolve_array
+from tests.support.pdf.poppler import check_with_qpdf
 
 
 @pytest.mark.integration

@@ -9,8 +9,8 @@ from portal.lib.pdf.metadata import PdfMetadata
 from portal.lib.pdf.pagination import PageFrame, draw_pages, paginate_blocks
 from portal.lib.pdf.tables import GroupHeading, LocalizedCell, PdfColumn, PdfTableStyle, TableBlock
 from portal.lib.pdf.text.characters import MissingGlyphError
-from tests.lib.pdf.poppler import check_with_qpdf, extract_pdf_pages, strip_whitespace
 from tests.support.call_counts import count_calls
+from tests.support.pdf.poppler import check_with_qpdf, extract_pdf_pages, strip_whitespace
 
 FRAME = PageFrame(left=70, right=520, bottom=80, top=760, first_top=700)
 

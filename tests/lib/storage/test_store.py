@@ -16,9 +16,9 @@ from portal.lib.storage.backend import FolderBackend, StorageUnavailableError
 from portal.lib.storage.pending_uploads import PendingUploadStore
 from portal.lib.storage.store import ORPHAN_MIN_AGE, QUARANTINE_PERIOD, FileStore
 from portal.web import responses
-from tests.conftest import make_actor
-from tests.letters.world import open_test_installation
 from tests.lib.storage import s3
+from tests.support.actors import make_actor
+from tests.support.installations import open_test_installation
 
 NOW = datetime.now(UTC)  # Set at import, which may be hours before a test starts.
 AFTER_QUARANTINE = NOW + ORPHAN_MIN_AGE + QUARANTINE_PERIOD + timedelta(days=1)

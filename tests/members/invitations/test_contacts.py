@@ -31,9 +31,8 @@ from portal.members.registry.service import create_member, edit_member, load_mem
 from portal.members.registry.validation import MemberRow
 from portal.notifications.models import Message
 from portal.privacy import erasure
-from tests.conftest import make_actor
-from tests.identity.pages import Browser
-from tests.members.conftest import (
+from tests.support.actors import make_actor
+from tests.support.members.factories import (
     ASSOCIATION,
     AT,
     PASSWORD,
@@ -42,12 +41,11 @@ from tests.members.conftest import (
     make_person,
     read_invitation_tokens,
 )
-from tests.support.members.registry import app, staff
+from tests.support.pages import Browser
 from tests.support.scenarios.invitations import accept, anonymous, invite, read_invitation
 from tests.support.sessions import restore_step_up
 from tests.support.statements import count_statements
 
-__all__ = ["app", "staff"]
 SYSTEM = system_actor(AT)
 EMAIL = "aya@mizuki.example"
 NEW_NAME = {"name_en": "Mizuki Music Inc."}
@@ -90,27 +88,29 @@ def execute(*arguments):
     db.run(lambda session, _actor: session.execute(*arguments).close(), SYSTEM)
 
 
-def test_member_page_invites_contact_in_one_click_without_password(app, staff, member, inbox):
+def test_member_page_invites_contact_in_one_click_without_password(registry_app, registrar, member, inbox):
     path, invite_form = f"/members/{member.id}", "//form[starts-with(@action, '/members/invite?')]"
-    page = lxml.html.fromstring(staff.get(path))
+    page = lxml.html.fromstring(registrar.get(path))
     assert page.xpath(f"//a[@href='{path}/invite']/ancestor::section/@id") == ["people"]
     (form,) = page.xpath(invite_form)
-    assert staff.post(form.action, page=path, next=form.fields["next"]) == path
-    assert 'type="password"' not in Browser(app).get(f"/invitation/{read_invitation_tokens(inbox)[0]}")
-    assert not lxml.html.fromstring(staff.get(path)).xpath(invite_form)
+    assert registrar.post(form.action, page=path, next=form.fields["next"]) == path
+    assert 'type="password"' not in Browser(registry_app).get(
+        f"/invitation/{read_invitation_tokens(inbox)[0]}"
+    )
+    assert not lxml.html.fromstring(registrar.get(path)).xpath(invite_form)
 
 
-def test_member_page_leads_to_confirmation_of_invitation_at_strict(staff, member):
+def test_member_page_leads_to_confirmation_of_invitation_at_strict(registrar, member):
     set_assurance("strict")
-    assert f'href="/members/invite?member={member.id}"' in staff.get(f"/members/{member.id}")
+    assert f'href="/members/invite?member={member.id}"' in registrar.get(f"/members/{member.id}")
 
 
 @pytest.mark.both_databases
-def test_contact_joins_on_one_page_and_staff_accept_the_name(app, staff, member, inbox):
-    staff.post("/members/invite?all=1", page="/members")
-    assert EMAIL in staff.get("/members?invitation=invited")
-    assert EMAIL not in staff.get("/members?invitation=joined")
-    path, contact = f"/invitation/{read_invitation_tokens(inbox)[0]}", Browser(app)
+def test_contact_joins_on_one_page_and_staff_accept_the_name(registry_app, registrar, member, inbox):
+    registrar.post("/members/invite?all=1", page="/members")
+    assert EMAIL in registrar.get("/members?invitation=invited")
+    assert EMAIL not in registrar.get("/members?invitation=joined")
+    path, contact = f"/invitation/{read_invitation_tokens(inbox)[0]}", Browser(registry_app)
     page = contact.get(path)
     assert 'value="CEO"' in page
     assert 'type="password"' not in page
@@ -125,10 +125,10 @@ def test_contact_joins_on_one_page_and_staff_accept_the_name(app, staff, member,
     )
     notified = sa.select(Message.recipient).where(Message.template == "members/name_proposed")
     assert db.fetch(lambda session: session.scalars(notified).all()) == ["sakura@alliance.example"]
-    assert "Accept name" in staff.get("/members")
-    staff.post(f"/members/{member.id}/name", page="/members", do="accept", **NEW_NAME)
+    assert "Accept name" in registrar.get("/members")
+    registrar.post(f"/members/{member.id}/name", page="/members", do="accept", **NEW_NAME)
     assert reload(member).names == {**member.names, "en": "Mizuki Music Inc."}
-    assert "Accept name" not in staff.get("/members")
+    assert "Accept name" not in registrar.get("/members")
 
 
 @pytest.mark.variation
@@ -291,42 +291,42 @@ def test_inviting_and_correcting_need_a_step_up_only_at_strict(member):
         db.run(invite_contacts, actor)
 
 
-def test_strict_invites_the_contacts_shown_as_signers(app, staff, member, inbox):
-    restore_step_up(app)
+def test_strict_invites_the_contacts_shown_as_signers(registry_app, registrar, member, inbox):
+    restore_step_up(registry_app)
     set_assurance("strict")
     make_member("own", contact_email="sakura@alliance.example")
     path = "/members/invite?all=1"
-    shown = re.search(r'name="shown" value="([^"]+)"', staff.get(path))[1]
-    assert "The list has changed" in staff.post(path, 422, shown="other", password=PASSWORD)
-    staff.post(path, 422, shown=shown)
-    staff.post(path, shown=shown, password=PASSWORD)
+    shown = re.search(r'name="shown" value="([^"]+)"', registrar.get(path))[1]
+    assert "The list has changed" in registrar.post(path, 422, shown="other", password=PASSWORD)
+    registrar.post(path, 422, shown=shown)
+    registrar.post(path, shown=shown, password=PASSWORD)
     (sent,) = map(read_invitation, read_invitation_tokens(inbox))
     assert (sent.roles, sent.authority) == ({Role.signatory}, "CEO")
 
 
 @pytest.mark.variation
-def test_members_hides_unused_columns_and_row_actions_return_to_it(staff, member, token):
-    page = staff.get("/members")
+def test_members_hides_unused_columns_and_row_actions_return_to_it(registrar, member, token):
+    page = registrar.get("/members")
     assert not [
         label for label in ("Category", "Country", "Voting weight", "Contact person") if label in page
     ]
     path = "/members?category=music"
-    assert staff.post(f"/invitations/{read_invitation(token).id}/revoke", page=path, next=path) == path
-    assert "nobody to invite" in staff.post("/members/invite", 200, page=path)
+    assert registrar.post(f"/invitations/{read_invitation(token).id}/revoke", page=path, next=path) == path
+    assert "nobody to invite" in registrar.post("/members/invite", 200, page=path)
 
 
 def read_texts(html, xpath):
     return [" ".join(node.text_content().split()) for node in lxml.html.fromstring(html).xpath(xpath)]
 
 
-def test_members_counts_follow_the_search_and_filter_the_list(staff, member, token):
+def test_members_counts_follow_the_search_and_filter_the_list(registrar, member, token):
     join(token)
     for name in ("Otter Music", "Heron Films"):
         db.run(create_member, SYSTEM, row=MemberRow(names={"en": name}))
     counts = "//nav[@aria-label='Invitations']/a"
-    assert read_texts(staff.get("/members"), counts) == ["All 3", "Joined 1", "Other 2"]
-    link = lxml.html.fromstring(staff.get("/members?search=music")).xpath(counts)[-1]
-    page = staff.get(link.get("href"))
+    assert read_texts(registrar.get("/members"), counts) == ["All 3", "Joined 1", "Other 2"]
+    link = lxml.html.fromstring(registrar.get("/members?search=music")).xpath(counts)[-1]
+    page = registrar.get(link.get("href"))
     assert read_texts(page, counts) == ["All 2", "Joined 1", "Other 1"]
     assert read_texts(page, "//tbody/tr/th") == ["Otter Music"]
     assert '<input type="hidden" name="invitation" value="not_invited">' in page
@@ -334,18 +334,18 @@ def test_members_counts_follow_the_search_and_filter_the_list(staff, member, tok
     assert "Category" in page
 
 
-def test_members_says_who_joined_if_the_contact_is_not_the_signer(staff, member, token):
+def test_members_says_who_joined_if_the_contact_is_not_the_signer(registrar, member, token):
     join(token)
     cells = "//td[@data-label]"
-    assert read_texts(staff.get("/members"), cells) == [f"Aya Mizuki {EMAIL}", "Joined"]
+    assert read_texts(registrar.get("/members"), cells) == [f"Aya Mizuki {EMAIL}", "Joined"]
     db.run(appoint_signer, SYSTEM, member_id=member.id, person=CompanyPerson("ken@mizuki.example", "Ken"))
-    assert read_texts(staff.get("/members"), cells) == [
+    assert read_texts(registrar.get("/members"), cells) == [
         "Ken ken@mizuki.example",
         f"Joined Contact person: Aya Mizuki {EMAIL}",
     ]
 
 
-def test_an_invitation_has_the_same_state_on_every_page(staff, member, token):
+def test_an_invitation_has_the_same_state_on_every_page(registrar, member, token):
     paths = ("/members", f"/members/{member.id}", f"/invitations/{read_invitation(token).id}")
     now, day = datetime.now(UTC), timedelta(days=1)
     referral = {
@@ -360,13 +360,13 @@ def test_an_invitation_has_the_same_state_on_every_page(staff, member, token):
         ("Colleague suggested", referral),
     ):
         execute(sa.update(Invitation).values(values))
-        for page in map(staff.get, paths):
+        for page in map(registrar.get, paths):
             assert read_texts(page, "//main//*[starts-with(@class, 'st ')]")[-1] == label
             assert "—" not in read_texts(page, "//dd | //td")
 
 
 @pytest.mark.variation
-def test_members_takes_as_many_statements_for_2000_companies_as_for_36(staff, member):
+def test_members_takes_as_many_statements_for_2000_companies_as_for_36(registrar, member):
     db.run(invite_contacts, system_actor(datetime.now(UTC)))
     company, invitation = db.fetch(
         lambda session: [
@@ -384,8 +384,10 @@ def test_members_takes_as_many_statements_for_2000_companies_as_for_36(staff, me
             Invitation.__table__.insert(),
             [invitation | {"id": key, "member_id": key, "token_hash": key} for key in ids],
         )
-        return [count_statements(staff.client, url) for url in ("/members", "/members?invitation=invited")]
+        return [
+            count_statements(registrar.client, url) for url in ("/members", "/members?invitation=invited")
+        ]
 
-    staff.get("/members")
+    registrar.get("/members")
     for_36 = add_and_count(35)
     assert add_and_count(1_964) == for_36

@@ -15,8 +15,9 @@ from portal.members.invitations.service import list_invitations
 from portal.members.registry.service import set_association
 from portal.members.seats.safeguards import is_last_manager
 from portal.members.seats.service import end_seat, grant_roles, list_active_seats, load_seat
-from tests.conftest import make_actor
-from tests.members.conftest import (
+from tests.support.actors import make_actor
+from tests.support.members.authority_claims import World, actor_for, newest_token
+from tests.support.members.factories import (
     ASSOCIATION,
     AT,
     PASSWORD,
@@ -25,7 +26,6 @@ from tests.members.conftest import (
     make_person,
     make_verified_claim,
 )
-from tests.support.members.authority_claims import World, actor_for, newest_token
 from tests.support.members.handover import hand_over
 from tests.support.sessions import start_test_session
 

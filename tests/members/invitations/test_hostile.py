@@ -29,14 +29,19 @@ from portal.notifications import mailer
 from portal.notifications.delivery import deliver_due
 from portal.notifications.mailer import PermanentMailError
 from portal.notifications.models import Message
-from tests.conftest import make_actor
-from tests.identity.pages import Browser
-from tests.members.conftest import AT, PASSWORD, give_seat, make_member, make_person, read_invitation_tokens
-from tests.support.members.registry import NOW, app
-from tests.support.members.registry import staff as staff_client
-from tests.support.scenarios.invitations import accept, anonymous, invite, mizuki, read_invitation, staff
+from tests.support.actors import make_actor
+from tests.support.members.factories import (
+    AT,
+    PASSWORD,
+    give_seat,
+    make_member,
+    make_person,
+    read_invitation_tokens,
+)
+from tests.support.members.registry import NOW
+from tests.support.pages import Browser
+from tests.support.scenarios.invitations import accept, anonymous, invite, read_invitation, staff
 
-__all__ = ["app", "mizuki", "staff_client"]
 pytestmark = pytest.mark.hostile("invitation")
 FREE_GUESSES = LIMITS["link"][0].free
 
@@ -301,10 +306,10 @@ def _read_emails(inbox):
 
 
 @pytest.mark.variation
-def test_acceptance_form_ignores_injected_roles_member_and_email(app, staff_client, tmp_path):
+def test_acceptance_form_ignores_injected_roles_member_and_email(registry_app, registrar, tmp_path):
     member, other = make_member(), make_member("b", "B Inc.", "", "")
-    path = invite_on_page(staff_client, tmp_path, member)
-    browser = Browser(app)
+    path = invite_on_page(registrar, tmp_path, member)
+    browser = Browser(registry_app)
     browser.post(
         path,
         answer="accept",
@@ -323,10 +328,10 @@ def test_acceptance_form_ignores_injected_roles_member_and_email(app, staff_clie
 
 
 @pytest.mark.variation
-def test_only_post_request_changes_invitation(app, staff_client, tmp_path):
+def test_only_post_request_changes_invitation(registry_app, registrar, tmp_path):
     member = make_member()
-    path = invite_on_page(staff_client, tmp_path, member)
-    client = app.test_client()
+    path = invite_on_page(registrar, tmp_path, member)
+    client = registry_app.test_client()
     before = _snapshot()
     for request in (client.get, client.head, client.options):
         request(path, headers={"Purpose": "prefetch", "Sec-Purpose": "prefetch", "User-Agent": "SafeLinks"})
@@ -352,23 +357,23 @@ def _person_count():
 
 
 @pytest.mark.variation
-def test_invitation_form_requires_csrf_token(app, staff_client, tmp_path):
-    path = invite_on_page(staff_client, tmp_path, make_member())
+def test_invitation_form_requires_csrf_token(registry_app, registrar, tmp_path):
+    path = invite_on_page(registrar, tmp_path, make_member())
     before = _snapshot()
     for fields in (
         {"answer": "accept", "name": "x", "password": PASSWORD},
         {"answer": "decline"},
         {"answer": "redirect", "colleague": "x", "colleague_email": "x@mizuki.example"},
     ):
-        assert app.test_client().post(path, data=fields).status_code == 400
-        assert app.test_client().post(path, data={**fields, "csrf_token": "x"}).status_code == 400
+        assert registry_app.test_client().post(path, data=fields).status_code == 400
+        assert registry_app.test_client().post(path, data={**fields, "csrf_token": "x"}).status_code == 400
     assert _snapshot() == before
 
 
 @pytest.mark.variation
-def test_unknown_invitation_answer_is_rejected(app, staff_client, tmp_path):
-    path = invite_on_page(staff_client, tmp_path, make_member())
-    browser = Browser(app)
+def test_unknown_invitation_answer_is_rejected(registry_app, registrar, tmp_path):
+    path = invite_on_page(registrar, tmp_path, make_member())
+    browser = Browser(registry_app)
     before = _snapshot()
     for answer in ("", "ACCEPT", "revoke", "acceptx"):
         browser.post(path, 422, answer=answer, name="x", password=PASSWORD)
@@ -376,9 +381,9 @@ def test_unknown_invitation_answer_is_rejected(app, staff_client, tmp_path):
 
 
 @pytest.mark.variation
-def test_guessing_invitation_tokens_is_rate_limited_with_uniform_responses(app, staff_client, tmp_path):
-    path = invite_on_page(staff_client, tmp_path, make_member())
-    guesser, other_ip = app.test_client(), {"REMOTE_ADDR": "198.51.100.7"}
+def test_guessing_invitation_tokens_is_rate_limited_with_uniform_responses(registry_app, registrar, tmp_path):
+    path = invite_on_page(registrar, tmp_path, make_member())
+    guesser, other_ip = registry_app.test_client(), {"REMOTE_ADDR": "198.51.100.7"}
     attacker_ip = {"REMOTE_ADDR": "192.0.2.66"}
     bodies = set()
     for number in range(FREE_GUESSES):
@@ -397,23 +402,27 @@ def test_guessing_invitation_tokens_is_rate_limited_with_uniform_responses(app, 
 
 
 @pytest.mark.integration
-def test_opening_valid_invitation_link_is_not_rate_limited(app, staff_client, tmp_path):
-    path = invite_on_page(staff_client, tmp_path, make_member())
-    client = app.test_client()
+def test_opening_valid_invitation_link_is_not_rate_limited(registry_app, registrar, tmp_path):
+    path = invite_on_page(registrar, tmp_path, make_member())
+    client = registry_app.test_client()
     for _ in range(FREE_GUESSES + 5):
         assert client.get(path).status_code == 200
 
 
 @pytest.mark.integration
-def test_invitation_token_is_absent_from_staff_pages_and_logs(app, staff_client, tmp_path, caplog):
+def test_invitation_token_is_absent_from_staff_pages_and_logs(registry_app, registrar, tmp_path, caplog):
     """The pages are checked for every staff role."""
     caplog.set_level(logging.DEBUG)
     member = make_member()
-    path = invite_on_page(staff_client, tmp_path, member)
+    path = invite_on_page(registrar, tmp_path, member)
     token = path.rpartition("/")[2]
     (invitation,) = db.read(list_invitations, system_actor(NOW), member_id=member.id)
-    Browser(app).get(path)
-    pages = [rule.rule for rule in app.url_map.iter_rules() if "GET" in rule.methods and not rule.arguments]
+    Browser(registry_app).get(path)
+    pages = [
+        rule.rule
+        for rule in registry_app.url_map.iter_rules()
+        if "GET" in rule.methods and not rule.arguments
+    ]
     pages += [
         f"/members/{member.id}",
         f"/invitations/{invitation.id}",
@@ -425,7 +434,7 @@ def test_invitation_token_is_absent_from_staff_pages_and_logs(app, staff_client,
         email = f"{role}@alliance.example"
         person = make_person(email, "職員 一", PASSWORD)
         give_seat(person, None, role)
-        client = _client_for_person(app, person)
+        client = _client_for_person(registry_app, person)
         for page in pages:
             response = client.get(page)
             for secret in (token, _hash(token)):
@@ -444,10 +453,10 @@ def _client_for_person(app, person):
 
 @pytest.mark.variation
 @pytest.mark.asvs("3.4.5")
-def test_invitation_page_does_not_leak_token_through_referrer(app, staff_client, tmp_path):
+def test_invitation_page_does_not_leak_token_through_referrer(registry_app, registrar, tmp_path):
     """Even requests for the portal's own static files omit the path, which keeps it out of access logs."""
-    path = invite_on_page(staff_client, tmp_path, make_member())
-    browser = Browser(app)
+    path = invite_on_page(registrar, tmp_path, make_member())
+    browser = Browser(registry_app)
     form = {"csrf_token": browser.token(path), "answer": "accept", "name": ""}
     responses = [browser.client.get(path), browser.client.head(path), browser.client.post(path, data=form)]
     assert [response.status_code for response in responses] == [200, 200, 422]

@@ -40,11 +40,10 @@ from portal.members.invitations.service import (
 from portal.members.registry.service import set_association
 from portal.members.seats.service import load_seat
 from portal.notifications.delivery import deliver_due
-from tests.conftest import make_actor
-from tests.members.conftest import AT, give_seat, make_member, make_person, read_invitation_tokens
-from tests.support.scenarios.invitations import accept, anonymous, invite, mizuki, read_invitation, staff
+from tests.support.actors import make_actor
+from tests.support.members.factories import AT, give_seat, make_member, make_person, read_invitation_tokens
+from tests.support.scenarios.invitations import accept, anonymous, invite, read_invitation, staff
 
-__all__ = ["mizuki"]
 DAY = timedelta(days=1)
 
 
@@ -149,7 +148,7 @@ def staff_at(at):
 
 
 def test_invitation_reminder_days_are_configurable_and_validated(mizuki, inbox):
-    from tests.members.conftest import ASSOCIATION
+    from tests.support.members.factories import ASSOCIATION
 
     db.run(set_association, system_actor(AT), **ASSOCIATION, choices={"invitation_reminders": []})
     invite(mizuki)

@@ -22,20 +22,24 @@ from portal.members.invitations.service import (
 from portal.members.models import INVITATION_MOVES, Invitation, InvitationState
 from portal.members.seats.service import load_seat
 from portal.notifications.models import Message
-from tests.conftest import make_actor
-from tests.members.conftest import AT, PASSWORD, give_seat, make_member, make_person, read_invitation_tokens
+from tests.support.actors import make_actor
+from tests.support.members.factories import (
+    AT,
+    PASSWORD,
+    give_seat,
+    make_member,
+    make_person,
+    read_invitation_tokens,
+)
 from tests.support.scenarios.invitations import (
     MEMBER_ROLES,
     STAFF_ROLES,
     accept,
     anonymous,
     invite,
-    mizuki,
     read_invitation,
     staff,
 )
-
-__all__ = ["mizuki"]  # fixtures
 
 
 @pytest.mark.variation

@@ -10,7 +10,7 @@ from portal.members.registry.service import list_members
 from portal.members.registry.spreadsheet import read_members_csv
 from portal.table_imports.tables.choices import ImportChoices
 from portal.table_imports.tables.headings import normalize_header
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 from tests.support.member_import import import_members
 
 STAFF = make_actor(Role.case_manager)

@@ -13,10 +13,7 @@ from portal.members.models import Member
 from portal.members.registry.export import write_members_csv
 from portal.members.registry.service import load_member
 from portal.members.registry.spreadsheet import read_members_csv
-from tests.members.conftest import AT, make_member
-from tests.support.members.registry import app, staff
-
-__all__ = ["app", "staff"]
+from tests.support.members.factories import AT, make_member
 
 DETAILS = {key: f"First {key}" for key in MEMBER_DETAILS}
 
@@ -33,9 +30,12 @@ def test_label_of_each_detail_is_imported_as_its_heading(language):
     assert get_member_details(row) == DETAILS
 
 
-def test_details_are_entered_and_shown(staff):
-    path = staff.post("/members/new", kind="company", name_en="Elm Inc.", weight="1", **DETAILS)
-    page, form = staff.get(path), lxml.html.fromstring(staff.get(f"{path}/edit")).xpath("//main//form")[0]
+def test_details_are_entered_and_shown(registrar):
+    path = registrar.post("/members/new", kind="company", name_en="Elm Inc.", weight="1", **DETAILS)
+    page, form = (
+        registrar.get(path),
+        lxml.html.fromstring(registrar.get(f"{path}/edit")).xpath("//main//form")[0],
+    )
     assert [text for text in DETAILS.values() if text not in page] == []
     assert DETAILS.items() <= dict(form.form_values()).items()
 

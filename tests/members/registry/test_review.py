@@ -26,7 +26,7 @@ from portal.members.registry.service import create_member, edit_member
 from portal.members.registry.spreadsheet import read_members_csv
 from portal.members.registry.validation import MemberRow
 from portal.table_imports.tables.choices import ImportChoices
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 from tests.support.member_import import import_members
 from tests.support.tiers import SOAK
 

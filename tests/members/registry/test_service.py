@@ -20,9 +20,9 @@ from portal.members.registry.service import (
     set_association,
 )
 from portal.members.registry.validation import member_row
-from tests.conftest import make_actor
-from tests.members.conftest import ASSOCIATION, AT, make_member
+from tests.support.actors import make_actor
 from tests.support.member_import import import_members
+from tests.support.members.factories import ASSOCIATION, AT, make_member
 
 STAFF = make_actor(Role.case_manager, Role.administrator, at=AT)
 

@@ -13,8 +13,8 @@ from portal.members.registry.service import set_association
 from portal.members.seats import service as seats_service
 from portal.members.seats.authority import list_pending_claims
 from portal.members.seats.service import end_seat, grant_roles, list_active_seats, seat_for_session
-from tests.conftest import make_actor
-from tests.members.conftest import (
+from tests.support.actors import make_actor
+from tests.support.members.factories import (
     ASSOCIATION,
     AT,
     PASSWORD,

@@ -45,8 +45,10 @@ from portal.members.seats.authority import (
 from portal.members.seats.authority_emails import has_expiring_authority, send_expiry_warnings
 from portal.members.seats.service import end_seat, grant_roles, list_active_seats
 from portal.notifications.models import Message
-from tests.conftest import make_actor
-from tests.members.conftest import (
+from tests.support.actors import make_actor
+from tests.support.members.authority_claims import World, actor_for, newest_token
+from tests.support.members.authority_files import HTML, SVG, png
+from tests.support.members.factories import (
     AT,
     PDF,
     STORE,
@@ -58,8 +60,6 @@ from tests.members.conftest import (
     submit_claim,
     verify_claim,
 )
-from tests.support.members.authority_claims import World, actor_for, newest_token
-from tests.support.members.authority_files import HTML, SVG, png
 from tests.support.sessions import start_test_session
 
 LATER = AT + timedelta(days=1)
@@ -229,7 +229,7 @@ def test_claim_for_invitee_with_claimants_name_cannot_be_verified(world):
         address={},
         contact="office@alliance.example",
     )
-    from tests.members.conftest import PASSWORD
+    from tests.support.members.factories import PASSWORD
 
     db.run(
         invite_person,

@@ -32,12 +32,18 @@ from portal.members.invitations.service import (
 )
 from portal.members.models import Invitation, Seat
 from portal.members.seats.service import end_seat, grant_roles
-from tests.conftest import make_actor
 from tests.identity.mfa.authenticator import SoftwareAuthenticator
-from tests.identity.pages import Browser
-from tests.members.conftest import AT, PASSWORD, give_seat, make_member, make_person, read_invitation_tokens
-from tests.support.members.registry import app
-from tests.support.scenarios.invitations import MEMBER_ROLES, anonymous, invite, mizuki
+from tests.support.actors import make_actor
+from tests.support.members.factories import (
+    AT,
+    PASSWORD,
+    give_seat,
+    make_member,
+    make_person,
+    read_invitation_tokens,
+)
+from tests.support.pages import Browser
+from tests.support.scenarios.invitations import MEMBER_ROLES, anonymous, invite
 from tests.support.sessions import (
     client_for,
     ensure_authenticator,
@@ -46,7 +52,6 @@ from tests.support.sessions import (
     start_test_session,
 )
 
-__all__ = ["app", "mizuki"]
 STEP_UP_FIELD = 'class="field proof"'
 SEND, SEATS = Permission.invitation_send, Permission.seat_manage
 AYA, NEXT = "aya@mizuki.example", "next@mizuki.example"
@@ -202,15 +207,15 @@ def test_resending_revoking_and_setting_reminders_need_no_step_up(mizuki):
 
 
 @pytest.fixture
-def manager(app):
+def manager(registry_app):
     """A browser signed in as a Mizuki manager who has an authenticator app, with step-up enforced."""
-    restore_step_up(app)
+    restore_step_up(registry_app)
     member = make_member()
     person = make_person("boss@mizuki.example", "束 長", PASSWORD)
     seat = give_seat(person, member, Role.manager)
     ensure_authenticator(person.id)
-    browser = Browser(app)
-    browser.client = client_for(app, person.id, seat.id)
+    browser = Browser(registry_app)
+    browser.client = client_for(registry_app, person.id, seat.id)
     browser.path, browser.member, browser.person = f"/members/{member.id}/invite", member, person
     return browser
 

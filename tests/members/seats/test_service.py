@@ -27,8 +27,8 @@ from portal.members.seats.service import (
     list_seats,
     seat_for_session,
 )
-from tests.conftest import make_actor
-from tests.members.conftest import (
+from tests.support.actors import make_actor
+from tests.support.members.factories import (
     AT,
     PASSWORD,
     give_seat,

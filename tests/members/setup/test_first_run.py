@@ -30,8 +30,9 @@ from portal.members.setup.first_run import (
     create_setup_link,
     needs_setup,
 )
-from tests.identity.pages import Browser, small_app
-from tests.members.conftest import ASSOCIATION, PASSWORD, make_person
+from tests.support.app import create_test_app
+from tests.support.members.factories import ASSOCIATION, PASSWORD, make_person
+from tests.support.pages import Browser
 
 pytestmark = pytest.mark.both_databases
 
@@ -59,7 +60,7 @@ def list_staff() -> tuple[SeatView, ...]:
 
 
 def test_setup_page_creates_association_and_administrator_with_second_factor(sqlite_database, tmp_path):
-    browser = Browser(small_app(tmp_path))
+    browser = Browser(create_test_app(tmp_path))
     assert "Setup is not complete" in browser.get("/")
     path = f"/setup/{create_link()}"
     assert browser.client.get(path).headers["Referrer-Policy"] == "strict-origin"
@@ -86,7 +87,7 @@ def test_setup_page_creates_association_and_administrator_with_second_factor(sql
 
 
 def test_checklist_suggests_second_administrator_only_while_other_steps_remain(sqlite_database, tmp_path):
-    browser = Browser(small_app(tmp_path))
+    browser = Browser(create_test_app(tmp_path))
     browser.set_up_second_factor(browser.post(f"/setup/{create_link()}", **FIELDS))
     link = '<a href="/association/invite?role=administrator">Invite a second administrator</a>'
     assert link in browser.get("/")

@@ -19,8 +19,9 @@ from portal.members.seats.service import list_seats
 from portal.members.setup.officers import appoint_self_as_officer
 from portal.members.setup.settings import change_assurance, get_time_zone
 from portal.wiring.mail import _get_recipient_preferences
-from tests.identity.pages import Browser, small_app
-from tests.members.conftest import ASSOCIATION, PASSWORD, make_member
+from tests.support.app import create_test_app
+from tests.support.members.factories import ASSOCIATION, PASSWORD, make_member
+from tests.support.pages import Browser
 from tests.support.sessions import restore_step_up
 from tests.support.staff import add_staff
 
@@ -44,7 +45,7 @@ def admin(sqlite_database) -> Actor:
 
 @pytest.fixture
 def browser(admin, tmp_path) -> Browser:
-    browser = Browser(small_app(tmp_path))
+    browser = Browser(create_test_app(tmp_path))
     browser.sign_in("hana@alliance.example", PASSWORD)
     browser.post("/language", page="/settings", language="en")
     return browser

@@ -14,19 +14,17 @@ from portal.members.invitations.service import list_invitations
 from portal.members.registry.saved_columns import get_saved_columns
 from portal.members.registry.service import get_association, list_members
 from portal.members.seats.service import list_seats, load_seat
-from tests.identity.pages import Browser, PageValidator
-from tests.members.conftest import PASSWORD, make_member, read_invitation_tokens
-from tests.support.members.registry import NOW, app, sign_in_member_user, staff
+from tests.support.members.factories import PASSWORD, make_member, read_invitation_tokens
+from tests.support.members.registry import NOW, sign_in_member_user
+from tests.support.pages import Browser, PageValidator
 from tests.support.sessions import restore_step_up
-
-__all__ = ["app", "staff"]
 
 CSV = "slug,name_en,name_ja,name_kana,category,country,contact_email,works\nkumo,Kumo Toys Inc.,くも玩具株式会社,クモガング,toys,JP,legal@kumo.example,3\n"
 
 
 @pytest.fixture
-def anonymous(app):
-    return Browser(app)
+def anonymous(registry_app):
+    return Browser(registry_app)
 
 
 def member_fields(**changes):
@@ -43,28 +41,28 @@ def member_fields(**changes):
 
 
 @pytest.mark.variation
-def test_staff_create_edit_and_search_members(staff):
-    assert "No members found" in staff.get("/members")
-    member_path = staff.post("/members/new", **member_fields())
-    assert "くも玩具株式会社" in staff.get(member_path)
-    text = staff.post("/members/new", 422, **member_fields(country="XX", name_kana=""))
+def test_staff_create_edit_and_search_members(registrar):
+    assert "No members found" in registrar.get("/members")
+    member_path = registrar.post("/members/new", **member_fields())
+    assert "くも玩具株式会社" in registrar.get(member_path)
+    text = registrar.post("/members/new", 422, **member_fields(country="XX", name_kana=""))
     assert "Kumo Toys Inc." in text
     assert text.count("field-bad") == 1
-    digest = staff.get(member_path + "/edit").split('name="shown"')[1].split('value="')[1].split('"')[0]
-    staff.post(member_path + "/edit", **member_fields(weight="5"), shown=digest)
-    assert "Another user has changed this member" in staff.post(
+    digest = registrar.get(member_path + "/edit").split('name="shown"')[1].split('value="')[1].split('"')[0]
+    registrar.post(member_path + "/edit", **member_fields(weight="5"), shown=digest)
+    assert "Another user has changed this member" in registrar.post(
         member_path + "/edit", 422, **member_fields(weight="6"), shown=digest
     )
-    assert "くも玩具" in staff.get("/members?search=ｸﾓ&category=toys")
-    assert "No members found" in staff.get("/members?search=zzz")
-    assert "already belongs" not in staff.get("/members")
+    assert "くも玩具" in registrar.get("/members?search=ｸﾓ&category=toys")
+    assert "No members found" in registrar.get("/members?search=zzz")
+    assert "already belongs" not in registrar.get("/members")
 
 
 @pytest.mark.variation
-def test_member_import_page_previews_changes_before_applying_them(staff):
+def test_member_import_page_previews_changes_before_applying_them(registrar):
     def upload(text, status):
-        token = staff.token("/members/import")
-        response = staff.client.post(
+        token = registrar.token("/members/import")
+        response = registrar.client.post(
             "/members/import", data={"csrf_token": token, "file": (io.BytesIO(text.encode()), "members.csv")}
         )
         assert response.status_code == status
@@ -76,15 +74,15 @@ def test_member_import_page_previews_changes_before_applying_them(staff):
     text = upload(CSV, 200)
     assert "Columns that will not be imported: works" in text
     assert text.count(": works") == 1
-    assert "No members found" in staff.get("/members")
-    submit_preview(staff, text)
-    assert "くも玩具株式会社" in staff.get("/members")
+    assert "No members found" in registrar.get("/members")
+    submit_preview(registrar, text)
+    assert "くも玩具株式会社" in registrar.get("/members")
     assert "unchanged" in upload(CSV, 200)
     text = upload(CSV.replace(",JP,", ",FR,"), 200)
     assert "<del>JP</del> <ins>FR</ins>" in text
-    submit_preview(staff, text)
-    assert "France" in staff.get("/members?sort=country")
-    staff.post("/members/import/confirm", 404, page="/members/import", table="***", reviewed="x")
+    submit_preview(registrar, text)
+    assert "France" in registrar.get("/members?sort=country")
+    registrar.post("/members/import/confirm", 404, page="/members/import", table="***", reviewed="x")
 
 
 def preview_lines(staff, lines):
@@ -108,17 +106,17 @@ def submit_preview(staff, page, action=None, **changes):
         ({"company-3": "update"}, "Stays a member", 3),
     ],
 )
-def test_lapsed_member_leaves_only_through_the_choice_in_the_preview(staff, changes, result, count):
-    submit_preview(staff, preview_lines(staff, "Company\nOtter Ltd\nWren Ltd"))
+def test_lapsed_member_leaves_only_through_the_choice_in_the_preview(registrar, changes, result, count):
+    submit_preview(registrar, preview_lines(registrar, "Company\nOtter Ltd\nWren Ltd"))
     page = preview_lines(
-        staff, "Company,Status\nOtter Ltd,Active\nWren Ltd,Lapsed\nLark Ltd,Active\nKite Ltd,Lapsed"
+        registrar, "Company,Status\nOtter Ltd,Active\nWren Ltd,Lapsed\nLark Ltd,Active\nKite Ltd,Lapsed"
     )
     assert (
         page.index("1 to decide · 1 new · 1 unchanged · 1 left out")
         < page.index("Wren")
         < page.index("Apply changes")
     )
-    assert f"{result}: Wren Ltd" in submit_preview(staff, page, **changes)
+    assert f"{result}: Wren Ltd" in submit_preview(registrar, page, **changes)
     assert len(db.read(list_members, system_actor(NOW))) == count
 
 
@@ -145,36 +143,36 @@ OTTER = "Member code,Company,Contact,Email\nM7,Otter Ltd,Ida Voss,ida@otter.exam
         (OTTER.replace("Otter", "OTTER"), "Company"),
     ],
 )
-def test_import_asks_before_a_change_and_the_right_sheet_undoes_it(staff, sheet, column):
-    submit_preview(staff, preview_lines(staff, OTTER))
-    before, page = list_contacts(), preview_lines(staff, sheet)
+def test_import_asks_before_a_change_and_the_right_sheet_undoes_it(registrar, sheet, column):
+    submit_preview(registrar, preview_lines(registrar, OTTER))
+    before, page = list_contacts(), preview_lines(registrar, sheet)
     assert page.index(f"From the column: {column}") < page.index("Apply changes")
-    assert "Answer the questions below" in submit_preview(staff, page)
-    assert "Nothing has been imported" not in submit_preview(staff, page, **answer_all(page, "no"))
+    assert "Answer the questions below" in submit_preview(registrar, page)
+    assert "Nothing has been imported" not in submit_preview(registrar, page, **answer_all(page, "no"))
     assert list_contacts() == before
-    submit_preview(staff, page, **answer_all(page, "yes"))
-    page = preview_lines(staff, OTTER)
-    submit_preview(staff, page)
+    submit_preview(registrar, page, **answer_all(page, "yes"))
+    page = preview_lines(registrar, OTTER)
+    submit_preview(registrar, page)
     assert list_contacts() != before
-    submit_preview(staff, page, **answer_all(page, "yes"))
+    submit_preview(registrar, page, **answer_all(page, "yes"))
     assert list_contacts() == before
 
 
 @pytest.mark.variation
-def test_import_shows_an_optional_question_that_a_choice_in_a_row_raised(staff):
-    submit_preview(staff, preview_lines(staff, OTTER))
-    page = preview_lines(staff, OTTER.replace("Ida Voss,ida@otter", "Bo Lind,bo@billing"))
-    submit_preview(staff, page, **answer_all(page, "yes"))
-    page = preview_lines(staff, OTTER.replace("Otter Ltd", "Rowan Press"))
+def test_import_shows_an_optional_question_that_a_choice_in_a_row_raised(registrar):
+    submit_preview(registrar, preview_lines(registrar, OTTER))
+    page = preview_lines(registrar, OTTER.replace("Ida Voss,ida@otter", "Bo Lind,bo@billing"))
+    submit_preview(registrar, page, **answer_all(page, "yes"))
+    page = preview_lines(registrar, OTTER.replace("Otter Ltd", "Rowan Press"))
     assert "Bring them back?" not in page
-    page = submit_preview(staff, page, **{"company-2": "update"})
+    page = submit_preview(registrar, page, **{"company-2": "update"})
     assert "Bring them back?" in page
-    submit_preview(staff, page, **answer_all(page, "yes"))
+    submit_preview(registrar, page, **answer_all(page, "yes"))
     assert list_contacts() == [({"en": "Rowan Press"}, "Ida Voss", "ida@otter.example")]
 
 
 @pytest.mark.variation
-def test_import_needs_one_answer_for_each_status_and_none_if_first_or_unchanged(staff):
+def test_import_needs_one_answer_for_each_status_and_none_if_first_or_unchanged(registrar):
     active, lapsed = ["Active"] * 200, ["Lapsed", "Resigned", "Expired"] * 10 + ["Active"] * 170
     for statuses, questions, count in (
         (active, 0, 200),
@@ -183,41 +181,41 @@ def test_import_needs_one_answer_for_each_status_and_none_if_first_or_unchanged(
         (lapsed, 0, 170),
     ):
         rows = [f"Press {n} Ltd,pat@press{n}.example,{status}" for n, status in enumerate(statuses)]
-        page = preview_lines(staff, "\n".join(["Company,Email,Status", *rows]))
+        page = preview_lines(registrar, "\n".join(["Company,Email,Status", *rows]))
         answers = answer_all(page, "yes")
-        assert "Nothing has been imported" not in submit_preview(staff, page, **answers)
+        assert "Nothing has been imported" not in submit_preview(registrar, page, **answers)
         assert (len(answers), len(list_contacts())) == (questions, count)
 
 
 @pytest.mark.variation
-def test_unchanged_companies_are_counted_and_can_be_opened(staff):
+def test_unchanged_companies_are_counted_and_can_be_opened(registrar):
     lines = "Company,Email\nOtter Ltd,ida@otter.example"
-    submit_preview(staff, preview_lines(staff, lines))
-    page = preview_lines(staff, lines)
+    submit_preview(registrar, preview_lines(registrar, lines))
+    page = preview_lines(registrar, lines)
     assert "Show 1 company that is unchanged" in page
     assert 'name="person-2-0"' not in page
-    assert 'name="person-2-0"' in submit_preview(staff, page, "/members/import", show_unchanged="1")
+    assert 'name="person-2-0"' in submit_preview(registrar, page, "/members/import", show_unchanged="1")
 
 
-def test_import_with_a_changed_status_is_previewed_again_with_its_decisions(staff):
-    page = preview_lines(staff, "Company,Status\nOtter Ltd,Active\nWren Ltd,Lapsed\nLark Ltd,Active")
-    page = submit_preview(staff, page, current=["Active", "Lapsed"], **{"company-4": "out"})
+def test_import_with_a_changed_status_is_previewed_again_with_its_decisions(registrar):
+    page = preview_lines(registrar, "Company,Status\nOtter Ltd,Active\nWren Ltd,Lapsed\nLark Ltd,Active")
+    page = submit_preview(registrar, page, current=["Active", "Lapsed"], **{"company-4": "out"})
     assert "Nothing has been imported yet" in page
-    submit_preview(staff, page)
+    submit_preview(registrar, page)
     assert {one.names["en"] for one in db.read(list_members, system_actor(NOW))} == {
         "Otter Ltd",
         "Wren Ltd",
     }
 
 
-def test_member_import_column_mapping_can_be_changed_and_is_saved(staff):
+def test_member_import_column_mapping_can_be_changed_and_is_saved(registrar):
     data = "Rights holder,contact_email\nÉtoile Films,\n".encode("cp1252")
 
     def send(status, previous="", path="/members/import", **fields):
         hidden = re.findall(r'name="(table|reviewed|import-state)"[^>]*? value="([^"]*)"', previous)
         form = {name: html.unescape(value) for name, value in hidden} or {"file": (io.BytesIO(data), "m.csv")}
-        response = staff.client.post(
-            path, data={"csrf_token": staff.token("/members/import"), **form, **fields}
+        response = registrar.client.post(
+            path, data={"csrf_token": registrar.token("/members/import"), **form, **fields}
         )
         assert response.status_code == status
         if status != 303:
@@ -232,7 +230,7 @@ def test_member_import_column_mapping_can_be_changed_and_is_saved(staff):
     page = send(422, page, encoding="cp1252")
     page = send(200, page, **{"column-0": "name_en", "column-1": "contact_email"})
     send(303, page, "/members/import/confirm")
-    assert "Étoile Films" in staff.get("/members")
+    assert "Étoile Films" in registrar.get("/members")
     saved = db.read(lambda session, _: get_saved_columns(session, "members"), system_actor(NOW))
     assert [*saved.values()] == ["name_en"]
     data = b"Rights holder,contact_email,Country\nLune Films,,FR\n"
@@ -242,7 +240,9 @@ def test_member_import_column_mapping_can_be_changed_and_is_saved(staff):
 
 
 @pytest.mark.variation
-def test_invited_manager_accepts_on_page_and_enrols_second_factor(app, staff, anonymous, tmp_path):
+def test_invited_manager_accepts_on_page_and_enrols_second_factor(
+    registry_app, registrar, anonymous, tmp_path
+):
     member = make_member()
     fields = {
         "email": "aya@mizuki.example",
@@ -250,13 +250,13 @@ def test_invited_manager_accepts_on_page_and_enrols_second_factor(app, staff, an
         "roles": ["viewer", "signatory", "manager"],
         "language": "en",
     }
-    assert "basis" in staff.post(f"/members/{member.id}/invite", 422, **fields)
+    assert "basis" in registrar.post(f"/members/{member.id}/invite", 422, **fields)
     assert (
-        staff.post(f"/members/{member.id}/invite", **fields, authority="General Counsel")
+        registrar.post(f"/members/{member.id}/invite", **fields, authority="General Counsel")
         == f"/members/{member.id}"
     )
     (token,) = read_invitation_tokens(tmp_path / "outbox")
-    page = staff.get(f"/members/{member.id}")
+    page = registrar.get(f"/members/{member.id}")
     assert "In test inbox" in page
     assert token not in page
     path = f"/invitation/{token}"
@@ -264,7 +264,7 @@ def test_invited_manager_accepts_on_page_and_enrols_second_factor(app, staff, an
     assert "error" in anonymous.post(path, 422, answer="accept", name="水城 彩", password="short")
     assert anonymous.post(path, answer="accept", name="水城 彩", password=PASSWORD) == "/"
     assert "水城 彩" in anonymous.get("/seats")
-    assert Browser(app).client.get(path).location == "/?sign_in=1"
+    assert Browser(registry_app).client.get(path).location == "/?sign_in=1"
     manager = anonymous
     assert manager.where("/") == "/account/second-factor?next=/"
     assert manager.set_up_second_factor("/account/second-factor?next=/") == "/"
@@ -272,49 +272,51 @@ def test_invited_manager_accepts_on_page_and_enrols_second_factor(app, staff, an
 
 
 @pytest.mark.variation
-def test_declined_invitation_shows_escaped_reason_to_staff(app, staff, anonymous, tmp_path):
+def test_declined_invitation_shows_escaped_reason_to_staff(registry_app, registrar, anonymous, tmp_path):
     member = make_member()
-    staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
+    registrar.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
     path = f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[0]}"
     assert anonymous.post(path, answer="decline", reason="<b>Ask</b> 山田") == path
     anonymous.get(path)
-    assert "&lt;b&gt;Ask&lt;/b&gt; 山田" in staff.get(f"/members/{member.id}")
+    assert "&lt;b&gt;Ask&lt;/b&gt; 山田" in registrar.get(f"/members/{member.id}")
 
 
 @pytest.mark.variation
-def test_staff_resend_and_revoke_invitation_on_member_page(staff, anonymous, tmp_path):
+def test_staff_resend_and_revoke_invitation_on_member_page(registrar, anonymous, tmp_path):
     member = make_member()
-    staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="en")
+    registrar.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="en")
     actor = system_actor(NOW)
     invitation = db.read(list_invitations, actor, member_id=member.id)[0]
     (old_token,) = read_invitation_tokens(tmp_path / "outbox")
-    staff.post(f"/invitations/{invitation.id}/resend", page=f"/members/{member.id}")
+    registrar.post(f"/invitations/{invitation.id}/resend", page=f"/members/{member.id}")
     (new_token,) = set(read_invitation_tokens(tmp_path / "outbox")) - {old_token}
     assert "This link no longer works" in anonymous.get(f"/invitation/{old_token}", 404)
     anonymous.get(f"/invitation/{new_token}")
-    staff.post(f"/invitations/{invitation.id}/revoke", page=f"/members/{member.id}")
+    registrar.post(f"/invitations/{invitation.id}/revoke", page=f"/members/{member.id}")
     page = anonymous.get(f"/invitation/{new_token}")
     assert "was revoked" in page
     assert "invites you" not in page
-    staff.post(f"/invitations/{invitation.id}/resend", page=f"/members/{member.id}", next="/members")
-    assert "already been answered or revoked" in staff.get("/members")
+    registrar.post(f"/invitations/{invitation.id}/resend", page=f"/members/{member.id}", next="/members")
+    assert "already been answered or revoked" in registrar.get("/members")
 
 
 @pytest.mark.variation
-def test_existing_user_accepts_second_seat_and_must_choose_between_seats(app, staff, tmp_path):
+def test_existing_user_accepts_second_seat_and_must_choose_between_seats(registry_app, registrar, tmp_path):
     first, second = make_member(), make_member("b", "B Inc.", "", "")
-    browser = sign_in_member_user(app, first, Role.viewer)
-    staff.post(f"/members/{second.id}/invite", email="aya@mizuki.example", roles=["viewer"], language="en")
+    browser = sign_in_member_user(registry_app, first, Role.viewer)
+    registrar.post(
+        f"/members/{second.id}/invite", email="aya@mizuki.example", roles=["viewer"], language="en"
+    )
     path = f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[0]}"
-    assert "/sign-in?next=/invitation" in Browser(app).get(path)
-    wrong_user = Browser(app)
+    assert "/sign-in?next=/invitation" in Browser(registry_app).get(path)
+    wrong_user = Browser(registry_app)
     wrong_user.sign_in("iris@alliance.example", PASSWORD)
     assert "You are signed in as iris@alliance.example" in wrong_user.get(path)
     wrong_user.post(path, 422, answer="accept")
     assert browser.post(path, answer="accept") == "/"
     page = browser.get("/seats")
     assert page.count('name="seat"') == 2
-    fresh = Browser(app)
+    fresh = Browser(registry_app)
     fresh.sign_in("aya@mizuki.example", PASSWORD)
     assert fresh.where("/members") == "/seats?next=/members"  # has to choose first
     seat = page.split('name="seat" value="')[1].split('"')[0]
@@ -326,9 +328,11 @@ def test_existing_user_accepts_second_seat_and_must_choose_between_seats(app, st
     )
 
 
-def test_invitee_refers_colleague_and_staff_invite_the_colleague(app, staff, anonymous, tmp_path):
+def test_invitee_refers_colleague_and_staff_invite_the_colleague(
+    registry_app, registrar, anonymous, tmp_path
+):
     member = make_member()
-    staff.post(
+    registrar.post(
         f"/members/{member.id}/invite",
         email="x@mizuki.example",
         name="山田 一郎",
@@ -348,42 +352,42 @@ def test_invitee_refers_colleague_and_staff_invite_the_colleague(app, staff, ano
         path
     ) or "ご紹介いただいた方には" in anonymous.get(path)
     assert len(read_invitation_tokens(tmp_path / "outbox")) == 1  # The colleague has not been emailed.
-    home = staff.get("/")
+    home = registrar.get("/")
     assert "山田 一郎 suggested inviting 水城 彩 (aya@mizuki.example) instead." in home
     invitation_path = re.search(
         r'href="(/invitations/[0-9a-f]{32})"[^>]*>\s*Invite suggested colleague', home
     ).group(1)
-    assert "anyone with the invitation link could have suggested them" in staff.get(invitation_path)
-    staff.post(f"{invitation_path}/named", page=invitation_path)
+    assert "anyone with the invitation link could have suggested them" in registrar.get(invitation_path)
+    registrar.post(f"{invitation_path}/named", page=invitation_path)
     assert len(read_invitation_tokens(tmp_path / "outbox")) == 2
-    assert "suggested inviting" not in staff.get("/")
+    assert "suggested inviting" not in registrar.get("/")
     rows = db.read(list_invitations, system_actor(NOW), member_id=member.id)
-    assert "山田 一郎" in staff.get(f"/invitations/{rows[0].id}")  # The history shows the first invitee.
+    assert "山田 一郎" in registrar.get(f"/invitations/{rows[0].id}")  # The history shows the first invitee.
 
 
 @pytest.mark.variation
-def test_invitation_reminders_can_be_turned_off_and_on(staff, tmp_path):
+def test_invitation_reminders_can_be_turned_off_and_on(registrar, tmp_path):
     member = make_member()
-    staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
+    registrar.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
     (invitation,) = db.read(list_invitations, system_actor(NOW), member_id=member.id)
     path = f"/invitations/{invitation.id}"
-    assert "Next reminder:" in staff.get(path)
-    staff.post(f"{path}/reminders", page=path, remind="no")
-    assert "Reminders off" in staff.get(path)
-    staff.post(f"{path}/reminders", page=path, remind="yes")
-    assert "Next reminder:" in staff.get(f"/members/{member.id}")
-    assert 'value="3, 7, 11"' in staff.get("/settings/reminders")
+    assert "Next reminder:" in registrar.get(path)
+    registrar.post(f"{path}/reminders", page=path, remind="no")
+    assert "Reminders off" in registrar.get(path)
+    registrar.post(f"{path}/reminders", page=path, remind="yes")
+    assert "Next reminder:" in registrar.get(f"/members/{member.id}")
+    assert 'value="3, 7, 11"' in registrar.get("/settings/reminders")
 
 
-def test_correcting_invitation_address_revokes_old_link_and_sends_new_one(staff, anonymous, tmp_path):
+def test_correcting_invitation_address_revokes_old_link_and_sends_new_one(registrar, anonymous, tmp_path):
     member = make_member()
-    staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
+    registrar.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
     (old_token,) = read_invitation_tokens(tmp_path / "outbox")
     (invitation,) = db.read(list_invitations, system_actor(NOW), member_id=member.id)
     path = f"/invitations/{invitation.id}/address"
-    assert "Enter a different email address." in staff.post(path, 422, email="X@mizuki.example", name="")
-    assert "not a valid email address" in staff.post(path, 422, email="nobody", name="")
-    staff.post(path, email="aya@mizuki.example", name="水城 彩")
+    assert "Enter a different email address." in registrar.post(path, 422, email="X@mizuki.example", name="")
+    assert "not a valid email address" in registrar.post(path, 422, email="nobody", name="")
+    registrar.post(path, email="aya@mizuki.example", name="水城 彩")
     anonymous.get(f"/invitation/{old_token}")
     assert "was revoked" in anonymous.get(f"/invitation/{old_token}")
     (new_token,) = set(read_invitation_tokens(tmp_path / "outbox")) - {old_token}
@@ -391,10 +395,10 @@ def test_correcting_invitation_address_revokes_old_link_and_sends_new_one(staff,
 
 
 @pytest.mark.variation
-def test_seat_page_omits_signatory_role_and_requires_step_up_to_end_seat(app, staff):
+def test_seat_page_omits_signatory_role_and_requires_step_up_to_end_seat(registry_app, registrar):
     member = make_member()
-    manager = sign_in_member_user(app, member, Role.manager)
-    clerk = sign_in_member_user(app, member, Role.viewer, email="clerk@mizuki.example")
+    manager = sign_in_member_user(registry_app, member, Role.manager)
+    clerk = sign_in_member_user(registry_app, member, Role.viewer, email="clerk@mizuki.example")
     seat = next(
         candidate
         for candidate in db.read(list_seats, system_actor(NOW), member_id=member.id)
@@ -404,7 +408,7 @@ def test_seat_page_omits_signatory_role_and_requires_step_up_to_end_seat(app, st
     assert 'value="signatory"' not in manager.get(path)  # There is no checkbox for the signatory role.
     manager.post(path, 422, roles=["viewer", "signatory"], do="save")
     assert db.read(lambda s, _a: load_seat(s, seat.id), system_actor(NOW)).granted == {Role.viewer}
-    restore_step_up(app)
+    restore_step_up(registry_app)
     assert 'name="password"' in manager.get(path)
     response = manager.client.post(
         path, data={"csrf_token": manager.token(path), "roles": "viewer", "do": "end"}
@@ -417,9 +421,9 @@ def test_seat_page_omits_signatory_role_and_requires_step_up_to_end_seat(app, st
 
 
 @pytest.mark.integration
-def test_registry_pages_restrict_managers_auditors_and_anonymous_users(app, staff):
+def test_registry_pages_restrict_managers_auditors_and_anonymous_users(registry_app, registrar):
     own, other = make_member(), make_member("b", "B Inc.", "", "")
-    manager = sign_in_member_user(app, own, Role.manager)
+    manager = sign_in_member_user(registry_app, own, Role.manager)
     manager.get(f"/members/{own.id}")
     manager.get(f"/members/{own.id}/invite")
     for path in (
@@ -440,20 +444,20 @@ def test_registry_pages_restrict_managers_auditors_and_anonymous_users(app, staf
         "/messages",
     ):
         manager.get(path, 403)
-    auditor = Browser(app)
+    auditor = Browser(registry_app)
     auditor.sign_in("iris@alliance.example", PASSWORD)
     for path in ("/members", f"/members/{own.id}", "/association", "/messages"):
         auditor.get(path)
     for path in ("/members/new", "/members/import", f"/members/{own.id}/edit", "/association/edit"):
         auditor.get(path, 403)
     for path in ("/members", f"/members/{own.id}", "/seats", "/association", "/account", "/messages"):
-        assert "/sign-in" in Browser(app).where(path)
+        assert "/sign-in" in Browser(registry_app).where(path)
 
 
 @pytest.mark.integration
-def test_administrator_edits_association_and_invites_staff(staff):
-    assert "架空コンテンツ連合会" in staff.get("/association/edit")
-    text = staff.get("/association/edit")
+def test_administrator_edits_association_and_invites_staff(registrar):
+    assert "架空コンテンツ連合会" in registrar.get("/association/edit")
+    text = registrar.get("/association/edit")
     digest = text.split('name="shown"')[1].split('value="')[1].split('"')[0]
     fields = {
         "name_en": "Fictional Content Alliance",
@@ -463,26 +467,26 @@ def test_administrator_edits_association_and_invites_staff(staff):
         "language": "en",
         "order_rule": "category",
     }
-    staff.post("/association/edit", **fields, shown=digest)
-    assert "FCB" in staff.get("/association/edit")
-    assert "Another user has changed the association" in staff.post(
+    registrar.post("/association/edit", **fields, shown=digest)
+    assert "FCB" in registrar.get("/association/edit")
+    assert "Another user has changed the association" in registrar.post(
         "/association/edit", 422, **fields, shown=digest
     )
-    staff.post("/association/edit", 422, **{**fields, "code": "x"})
+    registrar.post("/association/edit", 422, **{**fields, "code": "x"})
 
     def settings():
         return db.read(lambda s, _a: get_association(s).settings, system_actor(NOW))
 
     assert not settings().get("members_get_addressee_edition")
-    assert "checked" not in staff.get("/settings/rules").partition("<main")[2].partition("</main>")[0]
-    digest = staff.get("/settings/rules").split('name="shown"')[1].split('value="')[1].split('"')[0]
-    staff.post("/settings/rules", shown=digest, addressee_edition="y")
+    assert "checked" not in registrar.get("/settings/rules").partition("<main")[2].partition("</main>")[0]
+    digest = registrar.get("/settings/rules").split('name="shown"')[1].split('value="')[1].split('"')[0]
+    registrar.post("/settings/rules", shown=digest, addressee_edition="y")
     assert settings()["members_get_addressee_edition"] is True
-    assert "checked" in staff.get("/settings/rules").partition("<main")[2].partition("</main>")[0]
-    staff.post(
+    assert "checked" in registrar.get("/settings/rules").partition("<main")[2].partition("</main>")[0]
+    registrar.post(
         "/association/invite", email="new@alliance.example", name="N", roles=["officer"], language="en"
     )
-    assert "new@alliance.example" in staff.get("/association")
+    assert "new@alliance.example" in registrar.get("/association")
 
 
 @pytest.mark.integration
@@ -501,15 +505,17 @@ def test_administrator_edits_association_and_invites_staff(staff):
         "/inbox",
     ],
 )
-def test_registry_pages_render_in_japanese(staff, path):
-    staff.post("/language", page="/account", language="ja", next="/account")
-    assert '<html lang="ja"' in staff.get(path)
+def test_registry_pages_render_in_japanese(registrar, path):
+    registrar.post("/language", page="/account", language="ja", next="/account")
+    assert '<html lang="ja"' in registrar.get(path)
 
 
 @pytest.mark.parametrize(
     ("fields", "is_open"), [({}, False), ({"category": "games"}, True), ({"weight": ""}, True)]
 )
-def test_add_member_opens_folded_fields_only_for_value_or_error(staff, fields, is_open):
-    defaults = dict(lxml.html.fromstring(staff.get("/members/new")).xpath("//main//form")[0].form_values())
-    page = staff.post("/members/new", 422, **defaults | fields)
+def test_add_member_opens_folded_fields_only_for_value_or_error(registrar, fields, is_open):
+    defaults = dict(
+        lxml.html.fromstring(registrar.get("/members/new")).xpath("//main//form")[0].form_values()
+    )
+    page = registrar.post("/members/new", 422, **defaults | fields)
     assert bool(lxml.html.fromstring(page).xpath("//details[@open]//*[@name='category']")) is is_open

@@ -5,57 +5,15 @@ from pathlib import Path
 
 import pytest
 
-from portal import app, db
+from portal import db
 from portal.core.ids import new_id
-from portal.evidence import service as evidence
 from portal.letters.installation import Installation, open_installation
-from portal.letters.issuance import service as issuance
-from portal.notifications import delivery, mailer
-from tests.letters.world import _build_settings, open_test_installation
-from tests.signoffs.conftest import make_scenario
-
-__all__ = ["make_scenario"]
+from tests.support.installations import _build_settings
 
 
 @pytest.fixture(autouse=True)
 def cheap_key_derivation(monkeypatch) -> None:
     monkeypatch.setattr("portal.ops.backup.key_encryption.SCRYPT_COST", 1 << 4)
-
-
-def stamp_head_revision(database: db.Database) -> None:
-    """Stamp a database that was copied from the template with the newest migration."""
-    with database.write.begin() as connection:
-        connection.exec_driver_sql("CREATE TABLE alembic_version (version_num VARCHAR(32) PRIMARY KEY)")
-        connection.exec_driver_sql(
-            f"INSERT INTO alembic_version VALUES ('{db.migrations._get_head_revision()}')"
-        )
-
-
-@pytest.fixture
-def installation(tmp_path) -> Installation:
-    opened = open_test_installation(tmp_path / "installation")
-    mailer.configure_mailer(delivery.create_mailer(opened.settings))
-    return opened
-
-
-def carry_and_issue(scenario, installation: Installation) -> None:
-    """Approve, countersign, issue and seal the letter of the scenario's open round."""
-    for exhibit in db.read(evidence.list_exhibits, scenario.staff, campaign_id=scenario.campaign_id):
-        installation.files.put(str(exhibit.number).encode())  # The scenario stores only the digest.
-    scenario.carry(answers_checked=True)  # After a recovery, staff must confirm this.
-    scenario.countersign()
-    db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-        accept_restored=True,
-    )
-    worker = app.make_worker(installation)
-    worker._schedule = ()
-    while worker.run_once(scenario.staff.at):
-        pass
 
 
 @pytest.fixture

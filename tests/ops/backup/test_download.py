@@ -18,10 +18,11 @@ from portal.ops.backup.archive import open_backup_archive
 from portal.ops.backup.recovery import recover_from_backup
 from portal.ops.backup.restore import restore_backup
 from portal.ops.system.records import Operation, get_records
-from tests.application.small_app import client_of, submit
-from tests.identity.pages import Browser, small_app
-from tests.members.conftest import ASSOCIATION, PASSWORD
-from tests.ops.backup.conftest import carry_and_issue, stamp_head_revision
+from tests.support.app import client_of, create_test_app, submit
+from tests.support.databases import stamp_revision
+from tests.support.members.factories import ASSOCIATION, PASSWORD
+from tests.support.ops.recovery import carry_and_issue
+from tests.support.pages import Browser
 from tests.support.sessions import restore_step_up
 from tests.support.staff import add_staff
 
@@ -33,12 +34,12 @@ FIELDS = {"key_password": PASSPHRASE, "repeat_password": PASSPHRASE}
 
 @pytest.fixture
 def open_portal(sqlite_database, tmp_path):
-    stamp_head_revision(sqlite_database)
+    stamp_revision(sqlite_database)
     db.run(set_association, SYSTEM, **ASSOCIATION, language="en", settings={"assurance": "standard"})
     add_staff("hana@alliance.example", Role.administrator, password=PASSWORD)
 
     def open_with(**settings):
-        browser = Browser(small_app(tmp_path / "data", **settings))
+        browser = Browser(create_test_app(tmp_path / "data", **settings))
         browser.sign_in("hana@alliance.example", PASSWORD)
         browser.post("/language", page="/settings", language="en")
         return browser
@@ -55,8 +56,8 @@ def list_requests():
 def test_downloaded_backup_restores_an_issued_letter(
     database, make_scenario, create_empty_installation, tmp_path
 ):
-    stamp_head_revision(database)
-    app = small_app(tmp_path / "data")
+    stamp_revision(database)
+    app = create_test_app(tmp_path / "data")
     now = datetime.now(UTC)
     scenario = make_scenario(3, officers=1, at=now)
     scenario.open("2/3", deadline=now + timedelta(days=14))

@@ -19,8 +19,9 @@ from portal.evidence import service as evidence
 from portal.letters.installation import open_installation
 from portal.letters.verification.service import check_file
 from portal.ops.backup import create, dump, restore
-from tests.ops.backup.conftest import carry_and_issue, stamp_head_revision
+from tests.support.databases import stamp_revision
 from tests.support.editions import list_edition_digests
+from tests.support.ops.recovery import carry_and_issue
 from tests.support.tiers import sample_size
 
 pytestmark = pytest.mark.postgres
@@ -96,7 +97,7 @@ def test_backup_taken_under_load_restores_completely_into_the_other_database(
     scenario.open("2/3", deadline=now + timedelta(days=14))
     carry_and_issue(scenario, installation)
     copy_signoffs(scenario, SIGNOFFS)
-    stamp_head_revision(database)
+    stamp_revision(database)
     path, started = tmp_path / "a.backup", time.monotonic()
     with WriteLoad(scenario, installation) as load:
         acknowledged = list(load.committed)  # These must be in the backup.

@@ -19,7 +19,7 @@ from portal.letters.installation import open_installation
 from portal.ops.backup import create, dump, key_encryption, restore
 from portal.ops.backup.archive import InvalidBackupError, create_backup_archive, open_backup_archive
 from portal.ops.backup.restore import InconsistentBackupError
-from tests.ops.backup.conftest import stamp_head_revision
+from tests.support.databases import stamp_revision
 
 PASSPHRASE = "three words and some more"
 
@@ -39,7 +39,7 @@ def append_log_entries(count: int) -> None:
 @pytest.fixture
 def backup(sqlite_database, installation, tmp_path):
     """Return the path of a backup that has five log entries and the keys."""
-    stamp_head_revision(sqlite_database)
+    stamp_revision(sqlite_database)
     append_log_entries(5)
     path = tmp_path / "a.backup"
     create.create_backup(path, system_now(), installation=installation, passphrase=PASSPHRASE)

@@ -12,7 +12,7 @@ from portal.evidence import service as evidence
 from portal.lib.storage.store import OWNER_OBJECT_NAME
 from portal.ops.backup import create, ownership, restore
 from portal.worker import make_worker
-from tests.ops.backup.conftest import stamp_head_revision
+from tests.support.databases import stamp_revision
 
 PASSPHRASE = "three words and some more"
 
@@ -31,7 +31,7 @@ def build_png() -> bytes:
 def exhibit(sqlite_database, make_scenario, installation):
     """Return an exhibit with an image, whose digest is stored only in a JSON column."""
     scenario = make_scenario()
-    stamp_head_revision(sqlite_database)
+    stamp_revision(sqlite_database)
     for existing in db.read(evidence.list_exhibits, scenario.staff, campaign_id=scenario.campaign_id):
         installation.files.put(str(existing.number).encode())  # The scenario stores only the digest.
     return db.run(

@@ -35,9 +35,8 @@ from portal.ops.monitoring import checks
 from portal.ops.system.records import Operation, Record
 from portal.signoffs.rounds import closing
 from portal.worker import make_worker
-from tests.application.small_app import client_of, small_app, submit
-from tests.correspondence.issued_letter import issue_or_restore
-from tests.letters.world import copy_app_keys
+from tests.support.app import client_of, create_test_app, submit
+from tests.support.correspondence.issued_letter import issue_or_restore
 from tests.support.queued_mail import list_mail
 
 HELD = "must wait until an administrator"
@@ -62,7 +61,7 @@ def fetch_all(sql):
 
 
 @pytest.fixture
-def scenario(database, make_scenario):
+def open_scenario(database, make_scenario):
     scenario = make_scenario(3, officers=1, at=datetime.now(UTC))
     scenario.open("1", deadline=scenario.staff.at + timedelta(days=2))
     return scenario
@@ -84,7 +83,7 @@ def reserve(scenario, installation):
     )
 
 
-def test_only_a_long_unclean_stop_of_a_public_portal_starts_a_hold(scenario, installation):
+def test_only_a_long_unclean_stop_of_a_public_portal_starts_a_hold(open_scenario, installation):
     settings = installation.settings
     start_after(settings, minutes=14)
     start_after(replace(settings, base_url="http://localhost:8000"), days=1)
@@ -93,7 +92,7 @@ def test_only_a_long_unclean_stop_of_a_public_portal_starts_a_hold(scenario, ins
     assert db.fetch(find_hold) is None
     start_after(settings, minutes=16)
     held = db.fetch(find_hold)
-    scenario.sign(0)
+    open_scenario.sign(0)
     start_after(settings, days=1)
     assert held is not None
     assert db.fetch(find_hold) == held
@@ -105,48 +104,50 @@ def test_portal_that_is_not_set_up_asks_nothing(database, installation):
 
 
 @pytest.mark.both_databases
-def test_hold_records_answers_but_closes_and_signs_nothing_until_denied(scenario, installation, tmp_path):
+def test_hold_records_answers_but_closes_and_signs_nothing_until_denied(
+    open_scenario, installation, tmp_path
+):
     start_after(installation.settings, days=1)
     for member in range(3):
-        scenario.sign(member)
-    scenario.withdraw(2)
+        open_scenario.sign(member)
+    open_scenario.withdraw(2)
     run_worker(installation, days=3)
-    assert db.run(closing.close_round_if_due, now(days=3), scenario.round.id).state == "open"
+    assert db.run(closing.close_round_if_due, now(days=3), open_scenario.round.id).state == "open"
     assert db.fetch(log.get_latest_checkpoint) is None
     assert set(fetch_all("SELECT attempts FROM message WHERE template = 'signoffs/receipt'")) == {0}
     assert not db.read(schedule.is_backup_due, now(), settings=installation.settings)
     with pytest.raises(Conflict, match=HELD):
-        db.run(closing.close_round, scenario.staff, round_id=scenario.round.id)
+        db.run(closing.close_round, open_scenario.staff, round_id=open_scenario.round.id)
     with pytest.raises(Conflict, match=HELD):
         create.create_backup(tmp_path / "held.rensho", now(), installation=installation)
 
     db.run(restored_disk.deny_rollback, now())
     run_worker(installation, days=3)
-    assert scenario.now().state == "carried"
+    assert open_scenario.now().state == "carried"
     assert set(fetch_all("SELECT state FROM message WHERE template = 'signoffs/receipt'")) == {"sent"}
     assert not db.fetch(recovery.list_recoveries)
 
 
-def test_hold_stops_countersigning_from_closing_a_finished_round(scenario, installation):
+def test_hold_stops_countersigning_from_closing_a_finished_round(open_scenario, installation):
     for member in range(3):
-        scenario.sign(member)
+        open_scenario.sign(member)
     start_after(installation.settings, days=1)
     with pytest.raises(Conflict, match=HELD):
-        db.run(closing.close_if_finished, scenario.officers[0], round_id=scenario.round.id)
+        db.run(closing.close_if_finished, open_scenario.officers[0], round_id=open_scenario.round.id)
 
 
-def test_hold_stops_numbering_and_sealing(scenario, installation):
-    scenario.carry()
-    scenario.countersign()
+def test_hold_stops_numbering_and_sealing(open_scenario, installation):
+    open_scenario.carry()
+    open_scenario.countersign()
     start_after(installation.settings, days=1)
     with pytest.raises(Conflict, match=HELD):
-        reserve(scenario, installation)
+        reserve(open_scenario, installation)
     findings = db.read(
-        preflight.check_round, scenario.staff, round_id=scenario.round.id, installation=installation
+        preflight.check_round, open_scenario.staff, round_id=open_scenario.round.id, installation=installation
     )
     assert "hold" in [finding.code for finding in findings if finding.blocking]
     db.run(restored_disk.deny_rollback, now())
-    issue = reserve(scenario, installation)
+    issue = reserve(open_scenario, installation)
     start_after(installation.settings, days=1)
     with pytest.raises(RetryLaterError):
         issuance.seal_issue(now(), issue_id=issue.id, installation=installation)
@@ -196,14 +197,14 @@ def test_hold_stops_publication_and_delivery_until_denied(issued):
 
 
 @pytest.mark.both_databases
-def test_recovery_keeps_answers_given_during_the_hold_and_starts_a_new_series(scenario, installation):
+def test_recovery_keeps_answers_given_during_the_hold_and_starts_a_new_series(open_scenario, installation):
     db.run(log.sign_checkpoint, now(), key=installation.log_key)
     assert ownership.owns_file_stores(now(), installation=installation)
     endpoint = {"url": "http://127.0.0.1:9/", "kinds": (), "secret_key": "k" * 32, "loopback": True}
-    db.run(webhooks.register_endpoint, scenario.staff, **endpoint)
+    db.run(webhooks.register_endpoint, open_scenario.staff, **endpoint)
     start_after(installation.settings, days=1)
     size = db.fetch(find_hold).size
-    scenario.sign(0)
+    open_scenario.sign(0)
     db.run(webhook_delivery.enqueue_webhooks, now())
     assert fetch_all("SELECT sent_to FROM webhook_endpoint") == [size]
     assert backup_recovery.recover_in_place(now(), installation=installation) is None
@@ -223,11 +224,11 @@ def test_recovery_keeps_answers_given_during_the_hold_and_starts_a_new_series(sc
         )
     )
     assert result.series in webhook_id
-    scenario.round = db.run(
-        closing.close_round, scenario.staff, round_id=scenario.round.id, answers_checked=True
+    open_scenario.round = db.run(
+        closing.close_round, open_scenario.staff, round_id=open_scenario.round.id, answers_checked=True
     )
-    scenario.countersign()
-    assert result.series in reserve(scenario, reopened).reference
+    open_scenario.countersign()
+    assert result.series in reserve(open_scenario, reopened).reference
 
 
 def test_letter_that_no_checkpoint_covered_keeps_a_proof_under_its_key(issued):
@@ -239,7 +240,7 @@ def test_letter_that_no_checkpoint_covered_keeps_a_proof_under_its_key(issued):
 
 @pytest.mark.variation
 @pytest.mark.parametrize("is_restored", [False, True])
-def test_backup_missed_before_the_answer_is_not_overdue(scenario, installation, tmp_path, is_restored):
+def test_backup_missed_before_the_answer_is_not_overdue(open_scenario, installation, tmp_path, is_restored):
     settings = replace(installation.settings, backup_dir=tmp_path)
     stored = {Operation.scheduled_backup: Record(now(days=-3).at, {})}
     assert checks.find_schedule_problem(settings, stored, now())
@@ -258,8 +259,8 @@ class Killed(BaseException):
 @pytest.mark.parametrize(
     "last_step", [pytest.param(n, marks=[] if n == 2 else pytest.mark.variation) for n in range(6)]
 )
-def test_interrupted_recovery_resumes(scenario, installation, monkeypatch, last_step):
-    scenario.sign(0)
+def test_interrupted_recovery_resumes(open_scenario, installation, monkeypatch, last_step):
+    open_scenario.sign(0)
     old = db.run(log.sign_checkpoint, now(), key=installation.log_key)
     db.run(restored_disk.confirm_rollback, now(), data_at=now(days=-1).at)
     steps = count()
@@ -292,8 +293,8 @@ def test_interrupted_recovery_resumes(scenario, installation, monkeypatch, last_
     assert (db.fetch(find_hold), len(fetch_all("SELECT id FROM signoff"))) == (None, 1)
 
 
-def test_report_needs_step_up_and_a_past_time(scenario):
-    administrator = replace(scenario.staff, roles=frozenset({Role.administrator}))
+def test_report_needs_step_up_and_a_past_time(open_scenario):
+    administrator = replace(open_scenario.staff, roles=frozenset({Role.administrator}))
     with pytest.raises(StepUpRequiredError):
         db.run(restored_disk.confirm_rollback, replace(administrator, proof=None), data_at=now(days=-1).at)
     for data_at in (None, now(days=1).at):
@@ -302,50 +303,49 @@ def test_report_needs_step_up_and_a_past_time(scenario):
 
 
 @pytest.mark.parametrize("is_countersigned", [False, True])
-def test_pages_promise_nothing_during_a_hold(tmp_path, database, scenario, is_countersigned):
-    copy_app_keys(tmp_path)
-    scenario.carry()
+def test_pages_promise_nothing_during_a_hold(tmp_path, database, open_scenario, is_countersigned):
+    open_scenario.carry()
     if is_countersigned:
-        scenario.countersign()
+        open_scenario.countersign()
     actor, button = (
-        (scenario.staff, "Issue letter") if is_countersigned else (scenario.officers[0], "and issue")
+        (open_scenario.staff, "Issue letter")
+        if is_countersigned
+        else (open_scenario.officers[0], "and issue")
     )
-    with small_app(tmp_path, database) as app:
-        start_after(replace(app.extensions["rensho-installation"].settings, base_url=PUBLIC_URL), days=1)
-        client = client_of(app, actor)
-        status = f"/rounds/{scenario.round.id}"
-        held = client.get(status, follow_redirects=True).text
-        assert HELD in held
-        assert f"{button}</button>" not in held
-        signoff_id = fetch_all("SELECT id FROM signoff")[0]
-        assert "not ready yet" in client_of(app, scenario.staff).get(f"/signoffs/{signoff_id}").text
-        db.run(restored_disk.deny_rollback, now())
-        assert f"{button}</button>" in client.get(status, follow_redirects=True).text
+    app = create_test_app(tmp_path)
+    start_after(replace(app.extensions["rensho-installation"].settings, base_url=PUBLIC_URL), days=1)
+    client = client_of(app, actor)
+    status = f"/rounds/{open_scenario.round.id}"
+    held = client.get(status, follow_redirects=True).text
+    assert HELD in held
+    assert f"{button}</button>" not in held
+    signoff_id = fetch_all("SELECT id FROM signoff")[0]
+    assert "not ready yet" in client_of(app, open_scenario.staff).get(f"/signoffs/{signoff_id}").text
+    db.run(restored_disk.deny_rollback, now())
+    assert f"{button}</button>" in client.get(status, follow_redirects=True).text
 
 
-def test_administrator_is_emailed_signs_in_again_and_answers(tmp_path, database, make_scenario):
-    copy_app_keys(tmp_path)
-    with small_app(tmp_path, database) as app:
-        installation = app.extensions["rensho-installation"]
-        issued = issue_or_restore(make_scenario, installation, 4)
-        staff = issued.scenario.staff
-        earlier = client_of(app, staff)
-        start_after(replace(installation.settings, base_url=PUBLIC_URL), days=1)
-        assert earlier.get("/settings/restored").status_code == 303
-        alerts.send_alerts(installation, now())
-        assert {context["path"] for _recipient, context in list_mail("alert")} == {"/settings/restored"}
+def test_administrator_is_emailed_signs_in_again_and_answers(app, make_scenario):
+    installation = app.extensions["rensho-installation"]
+    issued = issue_or_restore(make_scenario, installation, 4)
+    staff = issued.scenario.staff
+    earlier = client_of(app, staff)
+    start_after(replace(installation.settings, base_url=PUBLIC_URL), days=1)
+    assert earlier.get("/settings/restored").status_code == 303
+    alerts.send_alerts(installation, now())
+    assert {context["path"] for _recipient, context in list_mail("alert")} == {"/settings/restored"}
 
-        assert "may have been lost" in app.test_client().get("/verify/FCA-2026-0099").text
+    assert "may have been lost" in app.test_client().get("/verify/FCA-2026-0099").text
 
-        client = client_of(app, staff)
-        assert "Yes is the safe answer" in client.get("/").text
-        assert "/settings/restored" in client.get("/").text
-        question = client.get("/settings/restored").text
-        assert issued.letter.reference in question
-        assert "No, the disk was not restored" in question
-        submit(client, "/settings/restored/deny", on="/settings/restored")
-        assert db.fetch(find_hold) is None
-        assert submit(client, "/settings/restored").status_code == 422
-        remove_mark(installation.settings)
-        assert "rensho recover" in submit(client, "/settings/restored", data_at="2020-01-02T03:04").text
-        assert db.fetch(find_hold).is_confirmed
+    client = client_of(app, staff)
+    assert "Yes is the safe answer" in client.get("/").text
+    assert "/settings/restored" in client.get("/").text
+    question = client.get("/settings/restored").text
+    assert issued.letter.reference in question
+    assert "No, the disk was not restored" in question
+    submit(client, "/settings/restored/deny", on="/settings/restored")
+    assert db.fetch(find_hold) is None
+    assert submit(client, "/settings/restored").status_code == 422
+    remove_mark(installation.settings)
+    assert "rensho recover" in submit(client, "/settings/restored", data_at="2020-01-02T03:04").text
+    assert db.fetch(find_hold).is_confirmed

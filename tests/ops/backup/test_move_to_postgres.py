@@ -8,7 +8,7 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.errors import PortalError
 from portal.ops.backup import dump
-from tests.conftest import ON_POSTGRES
+from tests.support.databases import ON_POSTGRES
 
 pytestmark = pytest.mark.postgres
 

@@ -14,7 +14,8 @@ from portal.ops.backup.recovery import recover_in_place
 from portal.signoffs.requests import codes, links
 from portal.signoffs.requests.obstacles import map_obstacles
 from portal.signoffs.requests.service import renew_link
-from tests.signoffs.requests.helpers import (
+from tests.support.ops.recovery import back_up, recover, system
+from tests.support.signoffs.requests import (
     PASSWORD,
     anonymous_actor,
     latest_token,
@@ -23,22 +24,19 @@ from tests.signoffs.requests.helpers import (
     read_secret,
     send_request,
 )
-from tests.support.ops.recovery import back_up, create_empty_installation, recover, system
 
-__all__ = ["create_empty_installation"]
-
-pytestmark = pytest.mark.parametrize("database", ["sqlite"], indirect=True)
-
-
-@pytest.fixture
-def scenario(database, make_scenario):
-    return make_scenario(2, at=datetime.now(UTC))
+pytestmark = [
+    pytest.mark.parametrize("database", ["sqlite"], indirect=True),
+    pytest.mark.scenario(count=2, now=True),
+]
 
 
 @pytest.fixture(params=[pytest.param("backup", marks=pytest.mark.variation), "disk"])
-def run_recovery(request, database, installation, create_empty_installation, tmp_path):
+def run_recovery(request, database, installation, create_migrated_installation, tmp_path):
     def from_backup():
-        recover(back_up(database, installation, tmp_path / "night.zip"), create_empty_installation("sqlite"))
+        recover(
+            back_up(database, installation, tmp_path / "night.zip"), create_migrated_installation("sqlite")
+        )
 
     def from_disk():
         db.run(restored_disk.confirm_rollback, system(), data_at=datetime.now(UTC) - timedelta(minutes=1))

@@ -41,21 +41,19 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.verification import verify_logged
 from portal.signoffs.requests import links
 from portal.signoffs.rounds import closing
-from tests.application.small_app import client_of, submit
 from tests.letters.authorities import FakeAuthorities
-from tests.ops.backup.conftest import carry_and_issue, stamp_head_revision
-from tests.ops.settings import fakes
-from tests.signoffs.requests import helpers as requests
-from tests.signoffs.scenario import create_test_campaign
+from tests.support.app import client_of, submit
+from tests.support.databases import stamp_revision
 from tests.support.letters.rendering_changes import bypass_sandbox, change_rendering
-from tests.support.ops.recovery import PASSPHRASE, back_up, create_empty_installation, recover, system
+from tests.support.ops import fakes
+from tests.support.ops.recovery import PASSPHRASE, back_up, carry_and_issue, recover, system
 from tests.support.ops.seals import install_seal
+from tests.support.scenario import create_test_campaign
 from tests.support.scenarios.invitations import invite
 from tests.support.scenarios.mail_queue import enqueue_mail
 from tests.support.sessions import bypass_step_up
+from tests.support.signoffs import requests
 from tests.support.verification import verify_bytes
-
-__all__ = ["create_empty_installation"]
 
 BASE_URL = "https://portal.association.example"
 sqlite_only = pytest.mark.parametrize("database", ["sqlite"], indirect=True)
@@ -132,7 +130,7 @@ def sign_in(installation: Installation, actor):
 
 
 @pytest.fixture
-def scenario(database, make_scenario):
+def open_scenario(database, make_scenario):
     """Return a scenario with a vote that ends in two days."""
     scenario = make_scenario(3, officers=1, at=datetime.now(UTC))
     scenario.open(deadline=scenario.staff.at + timedelta(days=2))
@@ -142,23 +140,25 @@ def scenario(database, make_scenario):
 @pytest.mark.both_databases
 @pytest.mark.integration
 def test_recovery_after_disk_loss_issues_new_letters_and_old_ones_verify(
-    database, scenario, installation, create_empty_installation, tmp_path
+    database, open_scenario, installation, create_migrated_installation, tmp_path
 ):
-    carry_and_issue(scenario, installation)
-    first_letter_id = scenario.letter_id
-    old_letter = download(scenario, installation, first_letter_id)
+    carry_and_issue(open_scenario, installation)
+    first_letter_id = open_scenario.letter_id
+    old_letter = download(open_scenario, installation, first_letter_id)
     issue_id = db.read(
         lambda session, _actor: letters.find_letter_issue(session, first_letter_id).id, system()
     )
-    db.run(embargo.set_embargo, scenario.staff, issue_id=issue_id, until=system(hours=1).at, confirmed=True)
-    open_next_vote(scenario)
+    db.run(
+        embargo.set_embargo, open_scenario.staff, issue_id=issue_id, until=system(hours=1).at, confirmed=True
+    )
+    open_next_vote(open_scenario)
     backup = back_up(database, installation, tmp_path / "night.zip")
-    carry_and_issue(scenario, installation)
-    lost = download(scenario, installation, scenario.letter_id)
+    carry_and_issue(open_scenario, installation)
+    lost = download(open_scenario, installation, open_scenario.letter_id)
     lost_signoff = query("SELECT id FROM signoff ORDER BY id DESC")[0]
     receipt = db.read(
         signoffs.get_proof_document,
-        scenario.staff,
+        open_scenario.staff,
         signoff_id=str(lost_signoff),
         vkey=installation.log_key.vkey,
     )
@@ -166,7 +166,9 @@ def test_recovery_after_disk_loss_issues_new_letters_and_old_ones_verify(
     shutil.rmtree(installation.settings.data_dir)
 
     result = recover(
-        backup, create_empty_installation("sqlite" if database.is_sqlite else "postgres"), newest=checkpoint
+        backup,
+        create_migrated_installation("sqlite" if database.is_sqlite else "postgres"),
+        newest=checkpoint,
     )
     new = open_installation(result.installation.settings)
     assert new.log_key.origin != installation.log_key.origin
@@ -175,15 +177,17 @@ def test_recovery_after_disk_loss_issues_new_letters_and_old_ones_verify(
     assert result.unscheduled == (old_letter.reference,)
     assert (result.votes, len(query("SELECT id FROM signoff"))) == (1, 3)
     assert len(query("SELECT id FROM message WHERE template = 'signoffs/recovered'")) == 3
-    findings = db.read(preflight.check_round, scenario.staff, round_id=scenario.now().id, installation=new)
+    findings = db.read(
+        preflight.check_round, open_scenario.staff, round_id=open_scenario.now().id, installation=new
+    )
     assert "recovery" in {finding.code for finding in findings}
 
-    carry_and_issue(scenario, new)
-    new_letter = download(scenario, new, scenario.letter_id)
+    carry_and_issue(open_scenario, new)
+    new_letter = download(open_scenario, new, open_scenario.letter_id)
     assert new_letter.reference == lost.reference.replace("-0002", f"-{result.recovery.series}-0002")
     assert new_letter.vkey == new.log_key.vkey
     assert all(letter.verifies_offline() for letter in (old_letter, lost, new_letter))
-    assert download(scenario, new, first_letter_id).verifies_offline()
+    assert download(open_scenario, new, first_letter_id).verifies_offline()
     assert verify_logged(receipt, result.recovery.former[0].vkeys[0])
     assert_log_is_intact(new)
 
@@ -201,12 +205,12 @@ def test_recovery_after_disk_loss_issues_new_letters_and_old_ones_verify(
 @pytest.mark.integration
 @sqlite_only
 def test_recovery_keeps_an_overdue_vote_open_and_pages_report_the_log_gap(
-    database, scenario, installation, create_empty_installation, tmp_path
+    database, open_scenario, installation, create_migrated_installation, tmp_path
 ):
     backup = back_up(database, installation, tmp_path / "night.zip")
-    result = recover(backup, create_empty_installation("sqlite"), system(days=3))
+    result = recover(backup, create_migrated_installation("sqlite"), system(days=3))
     closing.close_due_rounds(system(days=7))
-    assert scenario.now().state == "open"
+    assert open_scenario.now().state == "open"
     assert query("SELECT id FROM message WHERE template = 'recovered'")
 
     client = open_client(result.installation)
@@ -226,21 +230,21 @@ def test_recovery_keeps_an_overdue_vote_open_and_pages_report_the_log_gap(
 @pytest.mark.integration
 @sqlite_only
 def test_recovery_voids_a_reference_number_that_was_being_sealed(
-    database, scenario, installation, create_empty_installation, tmp_path
+    database, open_scenario, installation, create_migrated_installation, tmp_path
 ):
     for number in range(1, 10):
         installation.files.put(str(number).encode())
-    scenario.carry()
-    scenario.countersign()
+    open_scenario.carry()
+    open_scenario.countersign()
     reserved = db.run(
         issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
+        open_scenario.staff,
+        letter_id=open_scenario.letter_id,
         installation=installation,
         accept_empty_annex=True,
     )
     result = recover(
-        back_up(database, installation, tmp_path / "night.zip"), create_empty_installation("sqlite")
+        back_up(database, installation, tmp_path / "night.zip"), create_migrated_installation("sqlite")
     )
     issuance.seal_issue(system(), issue_id=reserved.id, installation=result.installation)
     assert result.recovery.unsealed == (reserved.reference,)
@@ -250,12 +254,12 @@ def test_recovery_voids_a_reference_number_that_was_being_sealed(
 @pytest.mark.integration
 @sqlite_only
 def test_recovery_is_repeatable_and_retires_the_old_key(
-    database, scenario, installation, create_empty_installation, tmp_path, monkeypatch
+    database, open_scenario, installation, create_migrated_installation, tmp_path, monkeypatch
 ):
     backup = back_up(database, installation, tmp_path / "night.zip")
-    scenario.sign(0)
+    open_scenario.sign(0)
     checkpoint = db.run(log.sign_checkpoint, system(), key=installation.log_key).text
-    with_old_keys = with_keys_of(installation, create_empty_installation("sqlite"))
+    with_old_keys = with_keys_of(installation, create_migrated_installation("sqlite"))
     with pytest.raises(log.LogInconsistentError, match="--recover"):
         restore.restore_backup(backup, system(), installation=with_old_keys)
     with pytest.raises(PortalError, match="does not contain a checkpoint"):
@@ -268,12 +272,12 @@ def test_recovery_is_repeatable_and_retires_the_old_key(
     with pytest.raises(log.LogInconsistentError, match="did not finish"):
         db.run(log.sign_checkpoint, system(), key=open_installation(with_old_keys.settings).log_key)
 
-    first = recover(backup, with_keys_of(with_old_keys, create_empty_installation("sqlite")))
+    first = recover(backup, with_keys_of(with_old_keys, create_migrated_installation("sqlite")))
     assert [former.checkpoint for former in first.recovery.former] == [checkpoint]
     with pytest.raises(log.LogInconsistentError):
         db.run(log.sign_checkpoint, system(), key=installation.log_key)
 
-    with_new_keys = with_keys_of(first.installation, create_empty_installation("sqlite"))
+    with_new_keys = with_keys_of(first.installation, create_migrated_installation("sqlite"))
     with pytest.raises(PortalError, match="--recover"):
         restore.restore_backup(backup, system(), installation=with_new_keys)
     second = recover(backup, with_new_keys)
@@ -286,16 +290,16 @@ def test_recovery_is_repeatable_and_retires_the_old_key(
     settings = replace(second.installation.settings, log_origin=installation.log_key.origin)
     keys.rotate_log_key(settings.keys_dir / "log.seed", second.recovery.origin)
     rotated = open_installation(settings)
-    scenario.sign(0)
+    open_scenario.sign(0)
     create.create_backup(tmp_path / "next.zip", system(), installation=rotated, passphrase=PASSPHRASE)
-    third = recover(tmp_path / "next.zip", create_empty_installation("sqlite"))
+    third = recover(tmp_path / "next.zip", create_migrated_installation("sqlite"))
     assert len(db.read(recovery.list_recoveries, system())) == 2
     assert_log_is_intact(third.installation)
 
 
 @sqlite_only
 def test_recovery_ends_sessions_and_gives_signers_a_new_link_and_time_to_check(
-    database, make_scenario, installation, create_empty_installation, tmp_path
+    database, make_scenario, installation, create_migrated_installation, tmp_path
 ):
     scenario = requests.open_vote(make_scenario(3, officers=1, at=datetime.now(UTC)))
     token = requests.send_request(scenario)
@@ -309,9 +313,9 @@ def test_recovery_ends_sessions_and_gives_signers_a_new_link_and_time_to_check(
     (tmp_path / "checkpoint.last").write_text(installation.log_key.sign(10_000, bytes(32)))
     with pytest.raises(log.LogInconsistentError, match="--recover"):
         restore.restore_backup(
-            backup, system(), installation=create_empty_installation("sqlite"), passphrase=PASSPHRASE
+            backup, system(), installation=create_migrated_installation("sqlite"), passphrase=PASSPHRASE
         )
-    result = recover(backup, create_empty_installation("sqlite"))
+    result = recover(backup, create_migrated_installation("sqlite"))
     assert result.recovery.former[0].size == 10_000
 
     assert not query("SELECT id FROM session WHERE revoked_at IS NULL")
@@ -346,18 +350,18 @@ def test_recovery_ends_sessions_and_gives_signers_a_new_link_and_time_to_check(
 @pytest.mark.integration
 @sqlite_only
 def test_recovery_tells_signatories_of_an_issued_letter_and_warns_before_it_goes_out(
-    database, scenario, installation, create_empty_installation, tmp_path
+    database, open_scenario, installation, create_migrated_installation, tmp_path
 ):
-    carry_and_issue(scenario, installation)
-    issue_id = db.fetch(letters.find_letter_issue, scenario.letter_id).id
+    carry_and_issue(open_scenario, installation)
+    issue_id = db.fetch(letters.find_letter_issue, open_scenario.letter_id).id
     backup = back_up(database, installation, tmp_path / "night.zip")
-    result = recover(backup, create_empty_installation("sqlite"))
+    result = recover(backup, create_migrated_installation("sqlite"))
     while delivery.deliver_due(system(minutes=5).at):
         pass
     assert query("SELECT state FROM message WHERE template = 'signoffs/recovered'") == ["sent"] * 3
     with pytest.raises(Conflict, match="restored from a backup"):
-        db.run(embargo.set_embargo, scenario.staff, issue_id=issue_id, until=system(hours=1).at)
-    staff = sign_in(result.installation, scenario.staff)
+        db.run(embargo.set_embargo, open_scenario.staff, issue_id=issue_id, until=system(hours=1).at)
+    staff = sign_in(result.installation, open_scenario.staff)
     assert "have been lost" in staff.get(f"/issues/{issue_id}/send?lang=en").text
     db.get_database().dispose()
 
@@ -366,7 +370,7 @@ def test_recovery_tells_signatories_of_an_issued_letter_and_warns_before_it_goes
 @sqlite_only
 @pytest.mark.parametrize("is_countersigned", [False, True])
 def test_restored_letter_is_issued_only_after_confirmation(
-    database, make_scenario, installation, create_empty_installation, tmp_path, is_countersigned
+    database, make_scenario, installation, create_migrated_installation, tmp_path, is_countersigned
 ):
     scenario = requests.open_vote(make_scenario(3, officers=1, at=datetime.now(UTC)))
     scenario.carry()
@@ -375,7 +379,7 @@ def test_restored_letter_is_issued_only_after_confirmation(
         scenario.countersign()
         user, path = scenario.staff, f"/letters/{scenario.letter_id}/issue"
     backup = back_up(database, installation, tmp_path / "night.zip")
-    client = sign_in(recover(backup, create_empty_installation("sqlite")).installation, user)
+    client = sign_in(recover(backup, create_migrated_installation("sqlite")).installation, user)
     bypass_step_up(client.application)
     page = client.get(path)
     for checked in ("", "1"):
@@ -402,7 +406,7 @@ def create_archival_copy(scenario, installation: Installation) -> tuple[bytes, s
 @pytest.mark.integration
 @sqlite_only
 def test_former_log_confirms_an_archival_copy_and_seal_lost_in_recovery(
-    database, scenario, installation, create_empty_installation, tmp_path
+    database, open_scenario, installation, create_migrated_installation, tmp_path
 ):
     with FakeAuthorities() as authorities:
         tsa_urls = (authorities.url + "tsa",)
@@ -410,15 +414,15 @@ def test_former_log_confirms_an_archival_copy_and_seal_lost_in_recovery(
         installation = replace(
             installation, sealer=sealer, settings=replace(installation.settings, tsa_urls=tsa_urls)
         )
-        carry_and_issue(scenario, installation)
+        carry_and_issue(open_scenario, installation)
         backup = back_up(database, installation, tmp_path / "night.zip")
-        lost_copy, lost_proof = create_archival_copy(scenario, installation)
+        lost_copy, lost_proof = create_archival_copy(open_scenario, installation)
 
         new = recover(
-            backup, create_empty_installation("sqlite")
+            backup, create_migrated_installation("sqlite")
         ).installation  # It has the self-signed seal only.
         with_authority = replace(new, sealer=sealer, settings=replace(new.settings, tsa_urls=tsa_urls))
-        copy, proof = create_archival_copy(scenario, with_authority)
+        copy, proof = create_archival_copy(open_scenario, with_authority)
     assert verify_bytes(
         copy, certificate_pem=sealer.pem(), log_vkey=new.log_key.vkey, proof_text=proof
     ).genuine
@@ -436,22 +440,25 @@ def test_former_log_confirms_an_archival_copy_and_seal_lost_in_recovery(
 @pytest.mark.integration
 @sqlite_only
 def test_log_entries_written_during_a_backup_are_provable_after_recovery(
-    database, scenario, installation, create_empty_installation, tmp_path, monkeypatch
+    database, open_scenario, installation, create_migrated_installation, tmp_path, monkeypatch
 ):
     open_snapshot = create.dump.open_database_snapshot
 
     def sign_first(source):
-        scenario.sign(0)
+        open_scenario.sign(0)
         return open_snapshot(source)
 
     monkeypatch.setattr(create.dump, "open_database_snapshot", sign_first)
     result = recover(
-        back_up(database, installation, tmp_path / "night.zip"), create_empty_installation("sqlite")
+        back_up(database, installation, tmp_path / "night.zip"), create_migrated_installation("sqlite")
     )
     assert result.recovery.former[0].size == result.recovery.position
     signoff_id = str(query("SELECT id FROM signoff")[0])
     receipt = db.read(
-        signoffs.get_proof_document, scenario.staff, signoff_id=signoff_id, vkey=installation.log_key.vkey
+        signoffs.get_proof_document,
+        open_scenario.staff,
+        signoff_id=signoff_id,
+        vkey=installation.log_key.vkey,
     )
     assert verify_logged(receipt, installation.log_key.vkey)
     assert_log_is_intact(result.installation)
@@ -460,12 +467,12 @@ def test_log_entries_written_during_a_backup_are_provable_after_recovery(
 @pytest.mark.integration
 @sqlite_only
 def test_verify_page_offers_former_log_key_for_letter_issued_before_recovery(
-    database, scenario, installation, create_empty_installation, tmp_path
+    database, open_scenario, installation, create_migrated_installation, tmp_path
 ):
-    carry_and_issue(scenario, installation)
-    letter = download(scenario, installation, scenario.letter_id)
+    carry_and_issue(open_scenario, installation)
+    letter = download(open_scenario, installation, open_scenario.letter_id)
     new = recover(
-        back_up(database, installation, tmp_path / "night.zip"), create_empty_installation("sqlite")
+        back_up(database, installation, tmp_path / "night.zip"), create_migrated_installation("sqlite")
     ).installation
     client = open_client(new)
     client.application.config["WTF_CSRF_ENABLED"] = False
@@ -480,12 +487,12 @@ def test_verify_page_offers_former_log_key_for_letter_issued_before_recovery(
 @pytest.mark.integration
 @sqlite_only
 def test_lost_letter_is_not_checked_if_this_installation_renders_differently(
-    database, scenario, installation, create_empty_installation, tmp_path, monkeypatch
+    database, open_scenario, installation, create_migrated_installation, tmp_path, monkeypatch
 ):
     backup = back_up(database, installation, tmp_path / "night.zip")
-    carry_and_issue(scenario, installation)
-    lost = download(scenario, installation, scenario.letter_id)
-    new = recover(backup, create_empty_installation("sqlite")).installation
+    carry_and_issue(open_scenario, installation)
+    lost = download(open_scenario, installation, open_scenario.letter_id)
+    new = recover(backup, create_migrated_installation("sqlite")).installation
     change_rendering(monkeypatch)
     bypass_sandbox(monkeypatch)
     assert verification.check_upload(lost.pdf, installation=new).verdict.finding == "not_checked"
@@ -495,14 +502,14 @@ def test_lost_letter_is_not_checked_if_this_installation_renders_differently(
 @pytest.mark.integration
 @sqlite_only
 def test_lost_letter_is_recognised_after_the_uploaded_seal_is_replaced(
-    database, scenario, installation, create_empty_installation, tmp_path
+    database, open_scenario, installation, create_migrated_installation, tmp_path
 ):
     installation = use_stored_settings(installation)
     install_seal(installation, "First")
     backup = back_up(database, installation, tmp_path / "night.zip")
-    carry_and_issue(scenario, installation)
-    lost = download(scenario, installation, scenario.letter_id)
-    new = use_stored_settings(recover(backup, create_empty_installation("sqlite")).installation)
+    carry_and_issue(open_scenario, installation)
+    lost = download(open_scenario, installation, open_scenario.letter_id)
+    new = use_stored_settings(recover(backup, create_migrated_installation("sqlite")).installation)
     install_seal(new, "Second")
     assert verification.check_upload(lost.pdf, installation=new).verdict.finding == "record_lost"
 
@@ -514,7 +521,7 @@ def recover_with_new_keys(database, installation, target: Installation, path: Pa
     """Recover *target*, under another secret key, from a backup of *installation* that has no keys."""
     current = db.get_database()
     db.set_database(database)
-    stamp_head_revision(database)
+    stamp_revision(database)
     create.create_backup(path, system(), installation=installation)
     db.set_database(current)
     (target.settings.keys_dir / "seal.p12").unlink()
@@ -530,26 +537,26 @@ def recover_with_new_keys(database, installation, target: Installation, path: Pa
 @sqlite_only
 @pytest.mark.integration
 def test_new_keys_issue_new_letters_and_old_ones_verify(
-    database, scenario, installation, create_empty_installation, tmp_path
+    database, open_scenario, installation, create_migrated_installation, tmp_path
 ):
     changes.create_default_seal(system(), installation.settings)
     installation = use_stored_settings(installation).current()
-    carry_and_issue(scenario, installation)
-    old_letter = download(scenario, installation, scenario.letter_id)
+    carry_and_issue(open_scenario, installation)
+    old_letter = download(open_scenario, installation, open_scenario.letter_id)
     key = keys.rotate_log_key(installation.settings.keys_dir / "log.seed", installation.log_key.origin)
     db.run(log.append, system(), KEY_CHANGED, "key", {"vkey": key.vkey, "before": old_letter.vkey})
-    open_next_vote(scenario)
-    secret, person_id = totp.new_secret(), scenario.staff.person_id
+    open_next_vote(open_scenario)
+    secret, person_id = totp.new_secret(), open_scenario.staff.person_id
     db.run(mfa.store_totp_secret, system(), person_id=person_id, secret=secret)
 
-    target = create_empty_installation("sqlite")
+    target = create_migrated_installation("sqlite")
     new = recover_with_new_keys(database, replace(installation, log_key=key), target, tmp_path / "bare.zip")
 
     assert verification.check_upload(old_letter.pdf, installation=new).genuine
     assert recovery.list_former_logs(new.log_key)[0].vkeys == [key.vkey, old_letter.vkey]
     assert db.fetch(recovery.list_recoveries)[0].seal == old_letter.certificate
-    carry_and_issue(scenario, new)
-    new_letter = download(scenario, new.current(), scenario.letter_id)
+    carry_and_issue(open_scenario, new)
+    new_letter = download(open_scenario, new.current(), open_scenario.letter_id)
     assert new_letter.verifies_offline()
     assert new_letter.certificate != old_letter.certificate
     assert_log_is_intact(new)
@@ -562,16 +569,16 @@ def test_new_keys_issue_new_letters_and_old_ones_verify(
 @sqlite_only
 @pytest.mark.integration
 def test_new_keys_stop_an_uploaded_seal_and_webhooks_until_they_are_replaced(
-    database, scenario, installation, create_empty_installation, tmp_path, monkeypatch
+    database, open_scenario, installation, create_migrated_installation, tmp_path, monkeypatch
 ):
-    carry_and_issue(scenario, installation)
+    carry_and_issue(open_scenario, installation)
     settings = installation.settings
     seal = seals.check_upload(fakes.make_certificate_file(), fakes.PASSPHRASE, settings, system().at)
     db.run(changes.save_seal, system(), settings=settings, seal=seal)
     endpoint = {"url": "http://127.0.0.1:9/", "kinds": (), "loopback": True}
-    db.run(webhooks.register_endpoint, scenario.staff, secret_key=settings.secrets, **endpoint)
+    db.run(webhooks.register_endpoint, open_scenario.staff, secret_key=settings.secrets, **endpoint)
 
-    target = create_empty_installation("sqlite")
+    target = create_migrated_installation("sqlite")
     new = recover_with_new_keys(database, installation, target, tmp_path / "bare.zip").current()
 
     assert list(new.unreadable_settings) == ["seal"]
@@ -593,10 +600,10 @@ def test_new_keys_stop_an_uploaded_seal_and_webhooks_until_they_are_replaced(
 @pytest.mark.integration
 @pytest.mark.variation
 def test_new_keys_never_overwrite_the_key_of_another_log(
-    database, scenario, installation, create_empty_installation, tmp_path
+    database, open_scenario, installation, create_migrated_installation, tmp_path
 ):
-    carry_and_issue(scenario, installation)
-    target = create_empty_installation("sqlite")
+    carry_and_issue(open_scenario, installation)
+    target = create_migrated_installation("sqlite")
     target.log_key.save_checkpoint(target.log_key.sign(1, bytes(32)))
     with pytest.raises(PortalError, match="different log"):
         recover_with_new_keys(database, installation, target, tmp_path / "bare.zip")

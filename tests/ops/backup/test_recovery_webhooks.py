@@ -12,11 +12,7 @@ from portal.api.webhooks import service as webhooks
 from portal.audit import log
 from portal.core.actor import system_actor
 from portal.jobs.models import Job
-from tests.support.ops.recovery import (
-    back_up,
-    create_empty_installation,  # noqa: F401 - a fixture
-    recover,
-)
+from tests.support.ops.recovery import back_up, recover
 
 KEY = "k" * 32
 pytestmark = pytest.mark.integration
@@ -54,7 +50,7 @@ def send_event(installation, make_scenario, monkeypatch):
 def test_only_events_in_the_backup_keep_their_ids(
     database,
     installation,
-    create_empty_installation,  # noqa: F811
+    create_migrated_installation,
     send_event,
     tmp_path,
 ):
@@ -62,7 +58,7 @@ def test_only_events_in_the_backup_keep_their_ids(
     backup = back_up(database, installation, tmp_path / "night.rensho")
     histories = [send_event(8)]
     for _ in range(2):
-        recover(backup, create_empty_installation("sqlite"))
+        recover(backup, create_migrated_installation("sqlite"))
         histories.append(send_event(2))
     assert histories[0].keys() > histories[1].keys() == histories[2].keys()
     assert all(history.items() >= kept.items() for history in histories)

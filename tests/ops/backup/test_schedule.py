@@ -23,8 +23,8 @@ from portal.ops.backup import checkpoint_copy, ownership, recovery, restored_dis
 from portal.ops.backup.archive import open_backup_archive
 from portal.ops.monitoring.checks import Level, check_backups
 from portal.worker import make_workers
-from tests.letters.world import open_test_installation
-from tests.ops.backup.conftest import stamp_head_revision
+from tests.support.databases import stamp_revision
+from tests.support.installations import open_test_installation
 
 pytestmark = pytest.mark.both_databases
 
@@ -40,7 +40,7 @@ def folder(tmp_path):
 
 @pytest.fixture
 def installation(sqlite_database, tmp_path, folder):
-    stamp_head_revision(sqlite_database)
+    stamp_revision(sqlite_database)
     return open_installation(tmp_path, folder)
 
 
@@ -83,7 +83,7 @@ def extend_log(installation):
 
 @pytest.mark.variation
 def test_worker_backs_up_once_a_night_and_catches_up_after_downtime(database, tmp_path, folder):
-    stamp_head_revision(database)
+    stamp_revision(database)
     installation = open_installation(tmp_path, folder)
     for hours in (0, 0, 1, 14.9, 15, 16, 24 * 5):
         run_worker(with_settings(installation, backup_keep=14), NOON + hours * HOUR)
@@ -93,7 +93,7 @@ def test_worker_backs_up_once_a_night_and_catches_up_after_downtime(database, tm
 
 
 def test_restart_on_an_empty_disk_writes_no_backup(sqlite_database, tmp_path, folder):
-    stamp_head_revision(sqlite_database)
+    stamp_revision(sqlite_database)
     installation = open_installation(tmp_path, folder, is_set_up=False)
     run_worker(installation, NOON)
     assert not list_backups(folder)

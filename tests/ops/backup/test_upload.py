@@ -21,9 +21,10 @@ from portal.ops.backup import dump, handover, key_encryption, restore, rollback,
 from portal.ops.backup.archive import BACKUP_FORMAT
 from portal.ops.backup.create import create_backup
 from portal.web.installation import INSTALLATION_KEY
-from tests.identity.pages import Browser, small_app
-from tests.members.conftest import ASSOCIATION
-from tests.ops.backup.conftest import stamp_head_revision
+from tests.support.app import create_test_app
+from tests.support.databases import stamp_revision
+from tests.support.members.factories import ASSOCIATION
+from tests.support.pages import Browser
 
 SYSTEM = system_actor(datetime.now(UTC))
 PASSPHRASE = "three words and 合言葉"
@@ -33,7 +34,7 @@ class Site:
     """A portal that nobody has set up."""
 
     def __init__(self, folder):
-        app = small_app(folder)
+        app = create_test_app(folder)
         self.browser, self.installation = Browser(app), app.extensions[INSTALLATION_KEY]
         self.settings = self.installation.settings
         self.token = db.run(create_setup_link, SYSTEM)
@@ -64,7 +65,7 @@ class Site:
 
 @pytest.fixture
 def site(sqlite_database, tmp_path):
-    stamp_head_revision(sqlite_database)
+    stamp_revision(sqlite_database)
     return Site(tmp_path / "data")
 
 
@@ -171,7 +172,7 @@ def test_column_name_cannot_change_the_statement(sqlite_database):
 def test_late_failure_and_kill_are_undone_and_the_next_attempt_succeeds(
     sqlite_database, installation, create_empty_installation, tmp_path, monkeypatch, kind
 ):
-    stamp_head_revision(sqlite_database)
+    stamp_revision(sqlite_database)
     db.run(set_association, SYSTEM, **ASSOCIATION, language="en")
     encrypt = key_encryption.encrypt_key_files
     monkeypatch.setattr(  # A name in the archive must not lead out of the keys folder.

@@ -20,10 +20,11 @@ from portal.ops.backup import download, recovery, restored_disk, schedule
 from portal.ops.backup.running_mark import write_mark
 from portal.worker import make_worker
 from tests.deploy.container_image import read_blueprint
-from tests.letters.world import open_test_installation
-from tests.ops.backup.conftest import carry_and_issue, stamp_head_revision
-from tests.signoffs.scenario import create_test_campaign
+from tests.support.databases import stamp_revision
+from tests.support.installations import open_test_installation
+from tests.support.ops.recovery import carry_and_issue
 from tests.support.queued_mail import list_mail
+from tests.support.scenario import create_test_campaign
 
 UNSAVED = "Changes made over a week ago are in no downloaded backup."
 FAILED = "The scheduled backup failed and will be retried."
@@ -64,7 +65,7 @@ def issue_letter(scenario, installation, actor, *, is_first):
 
 @pytest.mark.integration
 def test_every_alert_in_a_year_has_a_true_cause(sqlite_database, make_scenario, tmp_path, monkeypatch):
-    stamp_head_revision(sqlite_database)
+    stamp_revision(sqlite_database)
     service, env = read_blueprint()
     folder = tmp_path / "disk" / Path(env["RENSHO_BACKUP_DIR"]).relative_to(service["disk"]["mountPath"])
     keep = int(env["RENSHO_BACKUP_KEEP"])

@@ -11,7 +11,7 @@ from portal import db
 from portal.ops.monitoring import csp_reports
 from portal.ops.monitoring.csp_reports import MAX_REPORT_BYTES, CspLogThrottle, CspViolation
 from portal.web.responses import CONTENT_SECURITY_POLICY, CSP_REPORT_PATH, SECURITY_HEADERS
-from tests.identity.pages import small_app
+from tests.support.app import create_test_app
 
 SECRET = "pQ7-token_that_lets_somebody_in_0123456789abcdef"
 METRICS_TOKEN = "a-token-for-prometheus-" + "7" * 20
@@ -48,9 +48,9 @@ REPORTING_API_BODY = [
 
 
 @pytest.fixture
-def app(database, tmp_path, monkeypatch):
+def metrics_app(database, tmp_path, monkeypatch):
     monkeypatch.setattr("portal.config.settings.SHARED_MEMORY_DIR", tmp_path)
-    yield small_app(tmp_path / "data", metrics_token=METRICS_TOKEN)
+    yield create_test_app(tmp_path / "data", metrics_token=METRICS_TOKEN)
     db.set_use_case_observer(None)
 
 
@@ -69,11 +69,11 @@ def count_violations(app) -> dict[str, float]:
     }
 
 
-def test_csp_report_with_a_lone_surrogate_in_its_url_is_accepted(app):
+def test_csp_report_with_a_lone_surrogate_in_its_url_is_accepted(metrics_app):
     report = {
         "csp-report": {"document-uri": "http://localhost/campaigns//\ud800", "effective-directive": "img-src"}
     }
-    assert post_report(app, report).status_code == 204
+    assert post_report(metrics_app, report).status_code == 204
 
 
 def test_content_security_policy_names_the_report_uri():
@@ -81,12 +81,12 @@ def test_content_security_policy_names_the_report_uri():
     assert "report-to" not in str(SECURITY_HEADERS)
 
 
-def test_csp_reports_are_counted_and_logged_without_private_data(app, caplog):
+def test_csp_reports_are_counted_and_logged_without_private_data(metrics_app, caplog):
     with caplog.at_level(logging.INFO, "portal"):
         for _ in range(3):
-            assert post_report(app, REPORT_URI_BODY).status_code == 204
-        assert post_report(app, REPORTING_API_BODY, "application/reports+json").status_code == 204
-    assert count_violations(app) == {"script-src-elem": 3, "style-src-attr": 1}
+            assert post_report(metrics_app, REPORT_URI_BODY).status_code == 204
+        assert post_report(metrics_app, REPORTING_API_BODY, "application/reports+json").status_code == 204
+    assert count_violations(metrics_app) == {"script-src-elem": 3, "style-src-attr": 1}
     lines = [
         record.facts for record in caplog.records if getattr(record, "facts", {}).get("event") == "kept out"
     ]
@@ -124,16 +124,16 @@ MALFORMED_REPORTS = (
 
 
 @pytest.mark.hostile("reports of the security policy")
-def test_malformed_csp_reports_are_accepted_and_cannot_inject_log_lines(app, caplog):
+def test_malformed_csp_reports_are_accepted_and_cannot_inject_log_lines(metrics_app, caplog):
     for body in MALFORMED_REPORTS:
-        assert post_report(app, body).status_code == 204
-    assert count_violations(app) == {"other": 2}
+        assert post_report(metrics_app, body).status_code == 204
+    assert count_violations(metrics_app) == {"other": 2}
     assert "\n" not in "".join(record.getMessage() for record in caplog.records)
 
 
 @pytest.mark.hostile("reports of the security policy")
-def test_csp_reports_are_limited_in_size_and_number(app):
-    assert post_report(app, b" " * (MAX_REPORT_BYTES + 1)).status_code == 413
+def test_csp_reports_are_limited_in_size_and_number(metrics_app):
+    assert post_report(metrics_app, b" " * (MAX_REPORT_BYTES + 1)).status_code == 413
     assert (
         len(
             list(

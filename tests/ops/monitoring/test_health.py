@@ -13,13 +13,14 @@ from portal.core.actor import system_actor
 from portal.notifications.queue_status import pause_queue
 from portal.ops.monitoring import health
 from portal.signoffs import metrics
-from tests.identity.pages import small_app
-from tests.ops.monitoring.conftest import set_migration
-from tests.signoffs.conftest import make_scenario  # noqa: F401 - a fixture
+from tests.support.databases import stamp_revision
 from tests.support.scenarios.mail_queue import AT, enqueue_mail, list_message_rows
 from tests.support.tiers import PATIENCE
 
-pytestmark = pytest.mark.both_databases
+pytestmark = [
+    pytest.mark.both_databases,
+    pytest.mark.app(migrated=True, base_url="https://portal.alliance.example"),
+]
 
 CHECK_NAMES = ["database", "migrations", "files", "seal", "clock", "log", "mail"]
 
@@ -52,7 +53,7 @@ def test_healthy_installation_passes_all_checks_and_no_probe_file_remains(instal
 def test_migrations_check_fails_for_an_older_schema_but_not_a_newer_one(
     installation, database, number, fails
 ):
-    set_migration(database, number)
+    stamp_revision(database, number)
     assert list_failing_checks(installation) == (["migrations"] if fails else [])
 
 
@@ -75,7 +76,7 @@ def test_files_check_fails_if_the_store_is_not_writable(installation):
 
 
 @pytest.mark.integration
-def test_seal_check_fails_if_the_certificate_expires_before_an_open_vote_ends(installation, make_scenario):  # noqa: F811
+def test_seal_check_fails_if_the_certificate_expires_before_an_open_vote_ends(installation, make_scenario):
     scenario = make_scenario()
     scenario.open()
     deadline = db.read(metrics.get_last_open_deadline, scenario.staff)
@@ -127,12 +128,6 @@ def test_log_check_fails_if_the_log_is_behind_its_signed_checkpoint(installation
 
 
 # --- anonymous probes ----------------------------------------------------------------------------
-
-
-@pytest.fixture
-def app(database, tmp_path):
-    set_migration(database, db.migrations._get_head_revision())
-    return small_app(tmp_path / "data", base_url="https://portal.alliance.example")
 
 
 def test_readyz_reveals_only_the_name_and_result_of_each_check(app, monkeypatch):

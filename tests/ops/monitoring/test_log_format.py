@@ -15,7 +15,8 @@ from portal.core.ids import new_id
 from portal.jobs import queue
 from portal.ops.monitoring import log_format
 from portal.web.access import PUBLIC
-from tests.identity.accounts import Browser, drain_worker, make_account, make_system_actor, small_app
+from tests.identity.accounts import Browser, drain_worker, make_account, make_system_actor
+from tests.support.app import create_test_app
 
 EMAIL = "aya@mizuki.example"
 TOKEN = "pQ7-token_that_lets_somebody_in_0123456789abcdef"
@@ -52,9 +53,9 @@ def capture_log(monkeypatch, tmp_path):
 
 
 @pytest.fixture
-def app(database, tmp_path):
+def proxied_app(database, tmp_path):
     make_account(EMAIL, "水城 彩")
-    application = small_app(tmp_path, trusted_proxies=1)
+    application = create_test_app(tmp_path, trusted_proxies=1)
     application.testing = False  # Handle and log errors as in production.
     return application
 
@@ -65,28 +66,30 @@ def parse_events(stream, kind=None) -> list[dict]:
 
 
 @pytest.mark.variation
-def test_request_id_is_logged_for_the_request_its_job_and_its_email(app, capture_log):
-    stream, browser, request_id = capture_log(log="json"), Browser(app), new_id()
+def test_request_id_is_logged_for_the_request_its_job_and_its_email(proxied_app, capture_log):
+    stream, browser, request_id = capture_log(log="json"), Browser(proxied_app), new_id()
     token = browser.token("/reset")
     response = browser.client.post(
         "/reset", data={"csrf_token": token, "email": EMAIL}, headers={"X-Request-Id": request_id}
     )
     assert response.headers.getlist("X-Request-Id") == [request_id]
-    drain_worker(app)
+    drain_worker(proxied_app)
     related = [record for record in parse_events(stream) if record.get("request") == request_id]
     assert [record["event"] for record in related] == ["request", "job", "mail"]
     request, job, mail = related
     assert (request["method"], request["route"], request["status"]) == ("POST", "/reset", 303)
     assert (job["outcome"], mail["outcome"], mail["template"]) == ("done", "sent", "identity/reset")
-    (eml,) = app.extensions["rensho-settings"].outbox_dir.glob("*.eml")
+    (eml,) = proxied_app.extensions["rensho-settings"].outbox_dir.glob("*.eml")
     assert eml.stem == mail["message"]
     assert f"X-Request-Id: {request_id}\n" in eml.read_text()
 
 
 @pytest.mark.parametrize("form", ["json", "lines"])
 @pytest.mark.asvs("16.2.5")
-def test_application_log_contains_no_personal_data_or_credentials(app, capture_log, form, monkeypatch):
-    stream, browser = capture_log(log=form), Browser(app)
+def test_application_log_contains_no_personal_data_or_credentials(
+    proxied_app, capture_log, form, monkeypatch
+):
+    stream, browser = capture_log(log=form), Browser(proxied_app)
     headers = {
         "User-Agent": PRIVATE_VALUES["agent"],
         "X-Forwarded-For": PRIVATE_VALUES["address"],
@@ -104,13 +107,13 @@ def test_application_log_contains_no_personal_data_or_credentials(app, capture_l
         raise ValueError(f"cannot be: {', '.join(PRIVATE_VALUES.values())}")
 
     fail.access = PUBLIC
-    monkeypatch.setitem(app.view_functions, "healthz", fail)
+    monkeypatch.setitem(proxied_app.view_functions, "healthz", fail)
     assert browser.client.get("/healthz", headers=headers).status_code == 500
     db.run(
         lambda s, actor: queue.enqueue_job(s, "test.breaks", f"test:{TOKEN}", {}, actor.at),
         make_system_actor(),
     )
-    worker = app.extensions["rensho-worker"]()
+    worker = proxied_app.extensions["rensho-worker"]()
     worker._handlers["test.breaks"] = fail
     worker.run_once()
     try:
@@ -143,8 +146,8 @@ def test_application_log_contains_no_personal_data_or_credentials(app, capture_l
 
 
 def test_request_id_header_is_trusted_only_if_valid_and_from_a_proxy(database, tmp_path):
-    direct = small_app(tmp_path / "alone").test_client()
-    proxied = small_app(tmp_path / "behind", trusted_proxies=1).test_client()
+    direct = create_test_app(tmp_path / "alone").test_client()
+    proxied = create_test_app(tmp_path / "behind", trusted_proxies=1).test_client()
     request_id = "0190A5C2-6E1D-7B3A-8F00-1234567890AB"
 
     def get_request_id(client, text, path="/healthz"):

@@ -18,10 +18,11 @@ from portal.jobs import queue
 from portal.jobs.queue import Backlog
 from portal.notifications import outbox
 from portal.ops.monitoring.metrics import MetricsRecorder, get_use_case_label
-from tests.identity.accounts import Browser, make_account, make_system_actor, small_app
-from tests.ops.monitoring.conftest import set_migration
+from tests.identity.accounts import Browser, make_account, make_system_actor
+from tests.support.app import create_test_app
 
 TOKEN = "a-token-for-prometheus-" + "7" * 20
+pytestmark = pytest.mark.app(migrated=True, metrics_token=TOKEN)
 
 
 @pytest.fixture(autouse=True)
@@ -31,12 +32,6 @@ def isolate_metrics(monkeypatch, tmp_path):
     )  # Keep out of the real shared memory.
     yield
     db.set_use_case_observer(None)
-
-
-@pytest.fixture
-def app(database, tmp_path):
-    set_migration(database, db.migrations._get_head_revision())
-    return small_app(tmp_path, metrics_token=TOKEN)
 
 
 def scrape_metrics(app) -> dict[str, float]:
@@ -63,10 +58,10 @@ def value(samples: dict[str, float], name: str, **labels: str) -> float:
 def test_metrics_are_not_served_without_the_correct_token(database, tmp_path, authorization):
     headers = {"Authorization": authorization} if authorization else {}
     with_token = (
-        small_app(tmp_path / "with", metrics_token=TOKEN).test_client().get("/metrics", headers=headers)
+        create_test_app(tmp_path / "with", metrics_token=TOKEN).test_client().get("/metrics", headers=headers)
     )
     assert (with_token.status_code, with_token.data) == (401, b"")
-    without_token = small_app(tmp_path / "without").test_client().get("/metrics", headers=headers)
+    without_token = create_test_app(tmp_path / "without").test_client().get("/metrics", headers=headers)
     assert without_token.status_code == 404
 
 

@@ -23,10 +23,11 @@ from portal.ops.settings import changes, mail_check, store, views
 from portal.ops.settings.microsoft import service
 from portal.ops.settings.store import Section
 from portal.ops.system.records import get_records
-from tests.identity.pages import Browser, small_app
-from tests.members.conftest import ASSOCIATION, PASSWORD
-from tests.ops.settings.fakes import MailServer, running_mail_server
+from tests.support.app import create_test_app
+from tests.support.members.factories import ASSOCIATION, PASSWORD
 from tests.support.microsoft import use_microsoft
+from tests.support.ops.fakes import MailServer, running_mail_server
+from tests.support.pages import Browser
 from tests.support.servers import free_port
 from tests.support.sessions import restore_step_up
 from tests.support.staff import add_staff
@@ -51,20 +52,20 @@ def sign_in(app) -> Browser:
 
 
 @pytest.fixture
-def app(sqlite_database, tmp_path):
+def staffed_app(sqlite_database, tmp_path):
     db.run(set_association, system(), **ASSOCIATION, language="en", settings={"assurance": "standard"})
     add_staff(ADMIN, Role.administrator, Role.case_manager, password=PASSWORD)
-    return small_app(tmp_path, trusted_proxies=1, private_servers=True)
+    return create_test_app(tmp_path, trusted_proxies=1, private_servers=True)
 
 
 @pytest.fixture
-def settings(app):
-    return app.extensions["rensho-installation"].settings
+def settings(staffed_app):
+    return staffed_app.extensions["rensho-installation"].settings
 
 
 @pytest.fixture
-def browser(app) -> Browser:
-    return sign_in(app)
+def browser(staffed_app) -> Browser:
+    return sign_in(staffed_app)
 
 
 @pytest.fixture
@@ -238,10 +239,10 @@ def test_results_of_former_settings_do_not_count(browser):
     assert not is_done(browser)
 
 
-def test_mailbox_is_used_only_once_confirmed(app, browser, microsoft, settings, caplog):
+def test_mailbox_is_used_only_once_confirmed(staffed_app, browser, microsoft, settings, caplog):
     caplog.set_level(logging.INFO)
     enter_application(browser, microsoft)
-    restore_step_up(app)
+    restore_step_up(staffed_app)
     callback = get_callback(browser, microsoft)
     page = follow(browser, callback)
     assert microsoft.address in page
@@ -281,18 +282,18 @@ def test_account_without_a_mailbox_is_not_done_until_it_works(browser, microsoft
     assert is_done(browser)
 
 
-def test_entering_the_application_requires_a_step_up(app, browser, microsoft):
-    restore_step_up(app)
+def test_entering_the_application_requires_a_step_up(staffed_app, browser, microsoft):
+    restore_step_up(staffed_app)
     assert microsoft.tenant in enter_application(browser, microsoft, 422)
     assert not db.read(service.is_connection_held, system())
 
 
-def test_forged_replayed_and_other_sessions_callbacks_are_rejected(app, browser, microsoft):
+def test_forged_replayed_and_other_sessions_callbacks_are_rejected(staffed_app, browser, microsoft):
     enter_application(browser, microsoft)
     callback = get_callback(browser, microsoft)
     for state in ("", "forged", "偽"):
         assert EXPIRED in follow(browser, re.sub(r"state=[^&]+", f"state={state}", callback))
-    other_page = follow(sign_in(app), callback)
+    other_page = follow(sign_in(staffed_app), callback)
     assert EXPIRED in other_page
     assert microsoft.url not in other_page
     assert microsoft.token_requests == []
@@ -312,7 +313,7 @@ def test_expired_sign_in_is_rejected_and_keeps_the_application(browser, microsof
     connect(browser, microsoft, client_secret="")
 
 
-def test_only_the_mailbox_shown_in_this_session_can_be_confirmed(app, browser, microsoft, settings):
+def test_only_the_mailbox_shown_in_this_session_can_be_confirmed(staffed_app, browser, microsoft, settings):
     enter_application(browser, microsoft)
     callback = get_callback(browser, microsoft)
     browser.post(CONFIRM, page=PAGE, state=parse_qs(urlsplit(callback).query)["state"][0])
@@ -320,7 +321,7 @@ def test_only_the_mailbox_shown_in_this_session_can_be_confirmed(app, browser, m
     microsoft.address = "other@association.example"
     second = get_state(follow(browser, get_callback(browser, microsoft)))
     browser.post(CONFIRM, page=PAGE, state=first)
-    sign_in(app).post(CONFIRM, page=PAGE, state=second)
+    sign_in(staffed_app).post(CONFIRM, page=PAGE, state=second)
     assert not load_stored(settings)
     browser.post(CONFIRM, page=PAGE, state=second)
     assert load_stored(settings)["RENSHO_MAIL_FROM"] == microsoft.address

@@ -18,14 +18,11 @@ from portal.ops.jobs import register_jobs
 from portal.ops.settings import changes, seals, store
 from portal.ops.settings.service import use_stored_settings
 from portal.ops.settings.store import Section
-from tests.letters.world import open_test_installation
-from tests.members.conftest import PASSWORD
-from tests.signoffs import conftest
+from tests.support.installations import open_test_installation
+from tests.support.members.factories import PASSWORD
 from tests.support.ops.seals import SYSTEM, install_seal
 
 pytestmark = pytest.mark.variation
-
-scenario, make_scenario = conftest.scenario, conftest.make_scenario  # the fixtures
 
 
 @pytest.fixture

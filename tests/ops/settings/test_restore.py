@@ -9,16 +9,14 @@ from portal.letters.installation import open_installation
 from portal.ops.backup import create
 from portal.ops.settings import changes, seals, store
 from portal.ops.settings.service import get_effective_installation
-from tests.ops.settings.fakes import PASSPHRASE, make_certificate_file
+from tests.support.ops.fakes import PASSPHRASE, make_certificate_file
 from tests.support.ops.recovery import PASSPHRASE as BACKUP_PASSPHRASE
-from tests.support.ops.recovery import create_empty_installation, recover, system
-
-__all__ = ["create_empty_installation"]
+from tests.support.ops.recovery import recover, system
 
 
 @pytest.mark.integration
-def test_stored_settings_survive_a_restore(create_empty_installation, tmp_path):
-    source = create_empty_installation("sqlite")
+def test_stored_settings_survive_a_restore(create_migrated_installation, tmp_path):
+    source = create_migrated_installation("sqlite")
     seal = seals.check_upload(make_certificate_file(), PASSPHRASE, source.settings, system().at)
     db.run(changes.save_seal, system(), settings=source.settings, seal=seal)
     values = {"RENSHO_TSA_URLS": "https://tsa.example/"}
@@ -31,7 +29,7 @@ def test_stored_settings_survive_a_restore(create_empty_installation, tmp_path):
     path = tmp_path / "backup.rensho"
     create.create_backup(path, system(), installation=source, passphrase=BACKUP_PASSPHRASE)
 
-    target = create_empty_installation("sqlite")
+    target = create_migrated_installation("sqlite")
     target = replace(target, settings=replace(target.settings, secret_key="t" * 40))
     secret_file = target.settings.keys_dir / "secret"
     secret_file.write_text(target.settings.secret_key)

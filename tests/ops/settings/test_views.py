@@ -19,24 +19,13 @@ from portal.notifications.queue_status import get_queue_status
 from portal.ops.settings import store, views
 from portal.ops.settings.models import StoredSetting
 from portal.ops.settings.store import Section
-from tests.identity.pages import Browser
 from tests.letters.authorities import FakeAuthorities
-from tests.members.conftest import ASSOCIATION, PASSWORD
-from tests.ops.settings.fakes import PASSPHRASE, make_certificate_file, running_mail_server
-from tests.support.ops.settings_pages import (
-    ACCOUNT,
-    ADMIN,
-    MAIL,
-    SECRET,
-    SYSTEM,
-    browser,
-    get_current,
-    open_portal,
-)
+from tests.support.members.factories import ASSOCIATION, PASSWORD
+from tests.support.ops.fakes import PASSPHRASE, make_certificate_file, running_mail_server
+from tests.support.ops.settings_pages import ACCOUNT, ADMIN, MAIL, SECRET, SYSTEM, get_current
+from tests.support.pages import Browser
 from tests.support.servers import free_port
 from tests.support.sessions import restore_step_up
-
-__all__ = ["browser", "open_portal"]
 
 
 @pytest.fixture
@@ -75,116 +64,118 @@ def get_pause_reason() -> str | None:
 
 
 @pytest.mark.variation
-def test_saved_mail_server_sends_test_email_and_disables_test_inbox(browser, smtp):
-    assert "No email server is in use" in browser.post("/settings/email/test", 422, page="/settings/email")
-    browser.get("/inbox")
-    browser.post("/settings/email", **{**MAIL, "port": smtp.port})
-    browser.post("/settings/email/test", page="/settings/email", to="other@example.org")
+def test_saved_mail_server_sends_test_email_and_disables_test_inbox(administrator, smtp):
+    assert "No email server is in use" in administrator.post(
+        "/settings/email/test", 422, page="/settings/email"
+    )
+    administrator.get("/inbox")
+    administrator.post("/settings/email", **{**MAIL, "port": smtp.port})
+    administrator.post("/settings/email/test", page="/settings/email", to="other@example.org")
     assert [(sent.mail_from, sent.rcpt_tos) for sent in smtp.envelopes] == [
         ("office@alliance.example", [ADMIN])
     ] * 2
     assert b"Open the portal" in smtp.envelopes[0].content
-    assert "Members cannot open your links" in browser.get("/settings/email")
-    assert browser.client.get("/inbox").status_code == 404
-    assert "Test inbox" not in browser.get("/settings")
+    assert "Members cannot open your links" in administrator.get("/settings/email")
+    assert administrator.client.get("/inbox").status_code == 404
+    assert "Test inbox" not in administrator.get("/settings")
 
 
 @pytest.mark.variation
-def test_the_email_page_warns_that_open_requests_are_sent_once_a_server_is_saved(browser):
-    assert "are sent to their real addresses" in browser.get("/settings/email")
+def test_the_email_page_warns_that_open_requests_are_sent_once_a_server_is_saved(administrator):
+    assert "are sent to their real addresses" in administrator.get("/settings/email")
 
 
-def test_email_page_warns_about_the_sent_folder_and_saves_the_daily_limit(browser):
-    browser.post("/settings/email", **MAIL, daily_limit="500")
-    page = browser.get("/settings/email")
+def test_email_page_warns_about_the_sent_folder_and_saves_the_daily_limit(administrator):
+    administrator.post("/settings/email", **MAIL, daily_limit="500")
+    page = administrator.get("/settings/email")
     assert "Sent folder" in page
     assert 'value="500"' in page
     assert mailer.refresh_mailer().daily_limit == 500
 
 
 @pytest.mark.variation
-def test_email_log_does_not_call_an_email_in_the_test_inbox_sent(browser, smtp):
+def test_email_log_does_not_call_an_email_in_the_test_inbox_sent(administrator, smtp):
     queue_email()
     deliver()
-    browser.post("/settings/email", **{**MAIL, "port": smtp.port})
-    assert "In test inbox" in browser.get("/messages")
+    administrator.post("/settings/email", **{**MAIL, "port": smtp.port})
+    assert "In test inbox" in administrator.get("/messages")
 
 
 @pytest.mark.variation
-def test_saving_email_settings_resumes_a_paused_queue_with_the_new_server(browser, smtp):
-    browser.post("/settings/email", **{**MAIL, "port": free_port()})
+def test_saving_email_settings_resumes_a_paused_queue_with_the_new_server(administrator, smtp):
+    administrator.post("/settings/email", **{**MAIL, "port": free_port()})
     queue_email()
     assert deliver() == 0
     assert get_pause_reason()
-    browser.post("/settings/email", **{**MAIL, "port": smtp.port, "rate": "120"})
+    administrator.post("/settings/email", **{**MAIL, "port": smtp.port, "rate": "120"})
     assert deliver() >= 1
     assert len(smtp.envelopes) > 1  # The first is the test email.
     assert mailer.get_mailer().rate == 120
 
 
 @pytest.mark.variation
-def test_smtp_password_is_encrypted_and_never_shown_or_logged(browser):
-    assert SECRET not in browser.post("/settings/email", 422, **{**ACCOUNT, "sender": "nobody"})
-    browser.post("/settings/email", **ACCOUNT)
-    page = browser.get("/settings/email")
+def test_smtp_password_is_encrypted_and_never_shown_or_logged(administrator):
+    assert SECRET not in administrator.post("/settings/email", 422, **{**ACCOUNT, "sender": "nobody"})
+    administrator.post("/settings/email", **ACCOUNT)
+    page = administrator.get("/settings/email")
     assert "Leave blank to keep" in page
     [entry] = db.read(log.list_log_entries, SYSTEM, kind="ops:settings:saved")
     assert (entry.subject, entry.content["payload"]) == ("mail", {})
-    assert SECRET not in f"{page}{list_rows()}{get_current(browser)!r}"
+    assert SECRET not in f"{page}{list_rows()}{get_current(administrator)!r}"
 
 
 @pytest.mark.integration
-def test_blank_smtp_password_keeps_the_stored_one_only_for_the_same_account(browser):
+def test_blank_smtp_password_keeps_the_stored_one_only_for_the_same_account(administrator):
     blank = {**ACCOUNT, "smtp_password": ""}
-    assert "This field is required" in browser.post("/settings/email", 422, **blank)
-    browser.post("/settings/email", **ACCOUNT)
-    browser.post("/settings/email", **{**blank, "sender": "news@alliance.example", "rate": "5"})
-    assert get_current(browser).settings.mail_password == SECRET
+    assert "This field is required" in administrator.post("/settings/email", 422, **blank)
+    administrator.post("/settings/email", **ACCOUNT)
+    administrator.post("/settings/email", **{**blank, "sender": "news@alliance.example", "rate": "5"})
+    assert get_current(administrator).settings.mail_password == SECRET
     for change in ({"host": "localhost"}, {"port": "25"}, {"encryption": "smtps"}, {"user": "other"}):
-        assert "Enter this again" in browser.post("/settings/email", 422, **{**blank, **change})
-    browser.post("/settings/email", **MAIL, user="")
-    assert get_current(browser).settings.mail_password == ""
+        assert "Enter this again" in administrator.post("/settings/email", 422, **{**blank, **change})
+    administrator.post("/settings/email", **MAIL, user="")
+    assert get_current(administrator).settings.mail_password == ""
 
 
 @pytest.mark.parametrize(
     "extra",
     [{"method": "microsoft", "tenant": "alliance.example"}, {"method": "google", "refresh_token": SECRET}],
 )
-def test_oauth_secrets_are_kept_only_for_the_same_server(browser, extra, monkeypatch):
+def test_oauth_secrets_are_kept_only_for_the_same_server(administrator, extra, monkeypatch):
     monkeypatch.setattr(views, "send_test_email", lambda *_args: None)
     fields = {**MAIL, "user": "office@alliance.example", "client_id": "portal", **extra}
-    browser.post("/settings/email", **fields, client_secret=SECRET)
-    assert SECRET not in browser.get("/settings/email")
+    administrator.post("/settings/email", **fields, client_secret=SECRET)
+    assert SECRET not in administrator.get("/settings/email")
     fields.pop("refresh_token", None)
-    browser.post("/settings/email", **fields)
-    assert get_current(browser).settings.mail_oauth_client_secret == SECRET
-    assert "Enter this again" in browser.post("/settings/email", 422, **{**fields, "host": "localhost"})
+    administrator.post("/settings/email", **fields)
+    assert get_current(administrator).settings.mail_oauth_client_secret == SECRET
+    assert "Enter this again" in administrator.post("/settings/email", 422, **{**fields, "host": "localhost"})
 
 
-def test_invalid_email_hosts_and_time_stamp_urls_are_rejected(browser):
+def test_invalid_email_hosts_and_time_stamp_urls_are_rejected(administrator):
     for host in ("a:b@localhost", "localhost/x", "smtp://localhost", "a..b"):
-        assert "only the host name" in browser.post("/settings/email", 422, **{**MAIL, "host": host})
+        assert "only the host name" in administrator.post("/settings/email", 422, **{**MAIL, "host": host})
     for url in (
         "file:///etc/hosts",
         "http://localhost/ http://localhost/b",
         f"https://me:{SECRET}@localhost/",
     ):
-        assert SECRET not in browser.post("/settings/timestamps", 422, url=url)
+        assert SECRET not in administrator.post("/settings/timestamps", 422, url=url)
     assert list_rows() == []
 
 
 @pytest.mark.variation
-def test_changing_system_settings_requires_step_up_authentication(browser):
-    restore_step_up(browser.client.application)
-    browser.post("/settings/email", 422, **MAIL)
-    browser.post("/settings/timestamps", 422, url="http://localhost/")
-    browser.post("/settings/seal/remove", 422)
-    browser.post("/settings/seal/replace", 422)
-    assert "Confirm your identity to continue" in upload(browser, b"not opened", 422)
+def test_changing_system_settings_requires_step_up_authentication(administrator):
+    restore_step_up(administrator.client.application)
+    administrator.post("/settings/email", 422, **MAIL)
+    administrator.post("/settings/timestamps", 422, url="http://localhost/")
+    administrator.post("/settings/seal/remove", 422)
+    administrator.post("/settings/seal/replace", 422)
+    assert "Confirm your identity to continue" in upload(administrator, b"not opened", 422)
     assert list_rows() == []
-    browser.post("/settings/email", **MAIL, password=PASSWORD)
+    administrator.post("/settings/email", **MAIL, password=PASSWORD)
     # The step-up authentication above covers only the email settings.
-    browser.post("/settings/timestamps", 422, url="http://localhost/")
+    administrator.post("/settings/timestamps", 422, url="http://localhost/")
 
 
 @pytest.mark.variation
@@ -253,109 +244,118 @@ def test_stored_server_on_a_private_network_needs_the_operators_permission(open_
 
 
 @pytest.mark.variation
-def test_link_local_mail_server_is_rejected_without_connecting(browser, monkeypatch):
+def test_link_local_mail_server_is_rejected_without_connecting(administrator, monkeypatch):
     monkeypatch.setattr(
         socket, "getaddrinfo", lambda *_args, **_kwargs: [(2, 1, 6, "", ("169.254.0.1", 587))]
     )
     monkeypatch.setattr(socket.socket, "connect", lambda *_args: pytest.fail("tried to connect"))
-    browser.post("/settings/email", **{**MAIL, "host": "relay.example"})
-    assert "Use a public email server" in browser.post("/settings/email/test", 422, page="/settings")
+    administrator.post("/settings/email", **{**MAIL, "host": "relay.example"})
+    assert "Use a public email server" in administrator.post("/settings/email/test", 422, page="/settings")
 
 
 @pytest.mark.variation
-def test_test_emails_are_rate_limited(browser):
-    token = browser.token("/settings")
+def test_test_emails_are_rate_limited(administrator):
+    token = administrator.token("/settings")
     statuses = [
-        browser.client.post("/settings/email/test", data={"csrf_token": token}).status_code for _ in range(13)
+        administrator.client.post("/settings/email/test", data={"csrf_token": token}).status_code
+        for _ in range(13)
     ]
     assert statuses[:10] == [422] * 10
     assert 429 in statuses
 
 
 @pytest.mark.variation
-def test_a_time_stamp_authority_is_saved_tested_and_removed(browser):
+def test_a_time_stamp_authority_is_saved_tested_and_removed(administrator):
     with FakeAuthorities() as authorities:
         account = {"url": authorities.url + "tsa", "user": "office"}
-        browser.post("/settings/timestamps", **account, tsa_password=SECRET)
-        browser.post("/settings/timestamps", **account)
-        assert get_current(browser).settings.tsa_account.password == SECRET
-        browser.post("/settings/timestamps/test", page="/settings")
-    assert "Enter this again" in browser.post(
+        administrator.post("/settings/timestamps", **account, tsa_password=SECRET)
+        administrator.post("/settings/timestamps", **account)
+        assert get_current(administrator).settings.tsa_account.password == SECRET
+        administrator.post("/settings/timestamps/test", page="/settings")
+    assert "Enter this again" in administrator.post(
         "/settings/timestamps", 422, url="http://localhost/", user="office"
     )
-    browser.post("/settings/timestamps/remove")
-    assert get_current(browser).settings.tsa_urls == ()
+    administrator.post("/settings/timestamps/remove")
+    assert get_current(administrator).settings.tsa_urls == ()
 
 
 @pytest.mark.integration
-def test_uploaded_seal_certificate_is_validated_shown_and_removed(browser):
-    self_signed = browser.client.get("/verify/seal.pem").text
-    assert "passphrase is correct" in upload(browser, make_certificate_file(), 422, "wrong")
-    assert "expired" in upload(browser, make_certificate_file(days_left=-1), 422)
-    assert "too large" in upload(browser, bytes(300_000), 422)
+def test_uploaded_seal_certificate_is_validated_shown_and_removed(administrator):
+    self_signed = administrator.client.get("/verify/seal.pem").text
+    assert "passphrase is correct" in upload(administrator, make_certificate_file(), 422, "wrong")
+    assert "expired" in upload(administrator, make_certificate_file(days_left=-1), 422)
+    assert "too large" in upload(administrator, bytes(300_000), 422)
     assert list_rows() == []
 
-    upload(browser, make_certificate_file(days_left=20))
-    page = browser.get("/settings/seal")
+    upload(administrator, make_certificate_file(days_left=20))
+    page = administrator.get("/settings/seal")
     for text in ("CN=Alliance Seal", "CN=Example Root CA", "expires within 30 days"):
         assert text in page
     assert PASSPHRASE not in f"{page}{list_rows()}"
-    assert browser.client.get("/verify/seal.pem").text == get_current(browser).sealer.pem() != self_signed
+    assert (
+        administrator.client.get("/verify/seal.pem").text
+        == get_current(administrator).sealer.pem()
+        != self_signed
+    )
 
-    browser.post("/settings/seal/remove")
-    assert browser.client.get("/verify/seal.pem").text == self_signed
+    administrator.post("/settings/seal/remove")
+    assert administrator.client.get("/verify/seal.pem").text == self_signed
 
 
 @pytest.mark.integration
-def test_unreadable_settings_are_reported_and_never_replaced_by_defaults(browser):
-    browser.post("/settings/email", **MAIL)
-    upload(browser, make_certificate_file())
-    published = browser.client.get("/verify/seal.pem").text
+def test_unreadable_settings_are_reported_and_never_replaced_by_defaults(administrator):
+    administrator.post("/settings/email", **MAIL)
+    upload(administrator, make_certificate_file())
+    published = administrator.client.get("/verify/seal.pem").text
     db.run(
         lambda session, _actor: session.execute(sa.update(StoredSetting).values(secret=b"other key")), SYSTEM
     )
 
-    assert set(get_current(browser).unreadable_settings) == {"mail", "seal"}
-    assert "cannot be read" in str(get_current(browser).sealer.problem(SYSTEM.at))
-    assert browser.client.get("/verify/seal.pem").text == published
+    assert set(get_current(administrator).unreadable_settings) == {"mail", "seal"}
+    assert "cannot be read" in str(get_current(administrator).sealer.problem(SYSTEM.at))
+    assert administrator.client.get("/verify/seal.pem").text == published
     for path in ("/settings/email", "/settings/seal"):
-        assert "cannot be read" in browser.get(path)
-    assert browser.client.get("/inbox").status_code == 404
+        assert "cannot be read" in administrator.get(path)
+    assert administrator.client.get("/inbox").status_code == 404
     queue_email()
     assert deliver() == 0
     assert "cannot be read" in get_pause_reason()
 
-    browser.post("/settings/email", **MAIL)
-    upload(browser, make_certificate_file())
-    assert get_current(browser).unreadable_settings == {}
+    administrator.post("/settings/email", **MAIL)
+    upload(administrator, make_certificate_file())
+    assert get_current(administrator).unreadable_settings == {}
 
 
 @pytest.mark.variation
-def test_readyz_fails_seal_check_if_uploaded_certificate_cannot_be_decrypted(browser):
-    upload(browser, make_certificate_file())
+def test_readyz_fails_seal_check_if_uploaded_certificate_cannot_be_decrypted(administrator):
+    upload(administrator, make_certificate_file())
     db.run(
         lambda session, _actor: session.execute(sa.update(StoredSetting).values(secret=b"other key")), SYSTEM
     )
-    assert "seal: not ok" in browser.client.get("/readyz").text
+    assert "seal: not ok" in administrator.client.get("/readyz").text
 
 
 @pytest.mark.variation
-def test_stored_settings_survive_a_new_secret_key(browser):
-    browser.post("/settings/email", **ACCOUNT)
-    installation = browser.client.application.extensions["rensho-installation"]
+def test_stored_settings_survive_a_new_secret_key(administrator):
+    administrator.post("/settings/email", **ACCOUNT)
+    installation = administrator.client.application.extensions["rensho-installation"]
     db.run(renew, SYSTEM, secrets=("n" * 40, installation.settings.secret_key))
     rotated = replace(installation, settings=replace(installation.settings, secret_key="n" * 40))
     assert rotated.current().settings.mail_password == SECRET
 
 
 @pytest.mark.variation
-def test_existing_seal_is_kept_until_it_is_replaced(browser):
+def test_existing_seal_is_kept_until_it_is_replaced(administrator):
     db.run(set_association, SYSTEM, **ASSOCIATION, language="en", with_seal=True)
     assert db.fetch(lambda session: session.scalars(sa.select(Job).filter_by(kind="seal.create")).all()) == []
-    assert "/settings/seal/replace" in browser.get("/settings/seal")
+    assert "/settings/seal/replace" in administrator.get("/settings/seal")
 
-    browser.post("/settings/seal/replace")
-    first = get_current(browser).sealer
+    administrator.post("/settings/seal/replace")
+    first = get_current(administrator).sealer
     assert first.subject.startswith(f"CN={ASSOCIATION['names']['en']},OU=Self-signed seal,")
-    browser.post("/settings/seal/replace")
-    assert browser.client.get("/verify/seal.pem").text == get_current(browser).sealer.pem() != first.pem()
+    administrator.post("/settings/seal/replace")
+    assert (
+        administrator.client.get("/verify/seal.pem").text
+        == get_current(administrator).sealer.pem()
+        != first.pem()
+    )

@@ -15,7 +15,7 @@ from portal.ops.settings.service import use_stored_settings
 from portal.ops.system.revocation import check_revocation, is_revocable
 from portal.sending.views.review_page import describe_seal
 from tests.letters.seal.pki import TwoTierCa
-from tests.letters.world import open_test_installation
+from tests.support.installations import open_test_installation
 
 SYSTEM = system_actor(datetime.now(UTC))
 

@@ -24,10 +24,10 @@ from portal.ops.monitoring import checks
 from portal.ops.monitoring.checks import Level
 from portal.ops.settings import store
 from portal.ops.system import service
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import small_app, submit
-from tests.conftest import make_actor
-from tests.ops.backup.conftest import stamp_head_revision
+from tests.support.actors import make_actor
+from tests.support.app import create_test_app, submit
+from tests.support.databases import stamp_revision
+from tests.support.html_checks import page, text_of
 from tests.support.sessions import client_for
 
 PATH = "/settings/status"
@@ -43,22 +43,21 @@ def settings():
 
 
 @pytest.fixture
-def app(tmp_path, sqlite_database, settings):
-    stamp_head_revision(sqlite_database)
-    with small_app(tmp_path, sqlite_database, **settings) as application:
-        yield application
+def configured_app(tmp_path, sqlite_database, settings):
+    stamp_revision(sqlite_database)
+    return create_test_app(tmp_path, **settings)
 
 
 @pytest.fixture
-def installation(app):
-    return app.extensions["rensho-installation"].current()
+def installation(configured_app):
+    return configured_app.extensions["rensho-installation"].current()
 
 
 @pytest.fixture
-def client(app):
+def client(configured_app):
     person = db.run(create_person, system_now(), email="admin@association.example", name="Aya", language="en")
     seat = db.run(add_seat, system_now(), person_id=person.id, member_id=None, roles=[Role.administrator])
-    return client_for(app, person.id, seat.id)
+    return client_for(configured_app, person.id, seat.id)
 
 
 def system_now():
@@ -97,13 +96,13 @@ def queue_email():
 
 
 @pytest.mark.variation
-def test_doctor_fails_if_the_mail_server_is_unreachable_but_readyz_does_not(app):
-    result = run_command(app, "doctor")
+def test_doctor_fails_if_the_mail_server_is_unreachable_but_readyz_does_not(configured_app):
+    result = run_command(configured_app, "doctor")
     assert result.exit_code == 1
     assert "BAD Could not connect to the" in result.output
     assert "Warning: Links in emails and letters lead to http://localhost" in result.output
     assert PASSWORD not in result.output
-    assert app.test_client().get("/readyz").status_code == 200
+    assert configured_app.test_client().get("/readyz").status_code == 200
 
 
 @pytest.mark.variation
@@ -153,24 +152,24 @@ def test_seal_with_a_limitation_is_an_error(installation):
 
 
 @pytest.mark.parametrize("settings", [{}])
-def test_doctor_reports_a_revoked_seal_or_an_unknown_status(app, monkeypatch):
+def test_doctor_reports_a_revoked_seal_or_an_unknown_status(configured_app, monkeypatch):
     status = checks.revocation.CertificateStatus((), error="no CRL")
     monkeypatch.setattr(checks.revocation, "has_revocation_source", lambda _der: True)
     monkeypatch.setattr(checks.revocation, "fetch_status", lambda *_: status)
-    assert "Could not check whether the seal" in run_command(app, "doctor").output
+    assert "Could not check whether the seal" in run_command(configured_app, "doctor").output
     status = checks.revocation.CertificateStatus((), is_revoked=True)
-    result = run_command(app, "doctor")
+    result = run_command(configured_app, "doctor")
     assert result.exit_code == 1
     assert f"BAD {checks.REVOKED}" in result.output
 
 
 @pytest.mark.variation
 @pytest.mark.parametrize("settings", [{}])
-def test_manual_backup_is_reported_by_doctor_and_the_status_page(app, client, tmp_path):
-    before = run_command(app, "doctor")
+def test_manual_backup_is_reported_by_doctor_and_the_status_page(configured_app, client, tmp_path):
+    before = run_command(configured_app, "doctor")
     assert (before.exit_code, "No backup" in before.output) == (0, False)
-    assert run_command(app, "backup", str(tmp_path / "manual.rensho")).exit_code == 0
-    after = run_command(app, "doctor").output
+    assert run_command(configured_app, "backup", str(tmp_path / "manual.rensho")).exit_code == 0
+    after = run_command(configured_app, "doctor").output
     assert "Warning: Backups do not include the keys" in after
     shown = read_page(client)
     assert "manual.rensho" in shown
@@ -201,11 +200,11 @@ def test_status_page_hides_the_errors_of_failing_jobs(installation, client, monk
     assert PASSWORD in report(installation, Level.error)
 
 
-def test_full_system_check_runs_in_the_background_and_its_results_are_shown(app, client):
+def test_full_system_check_runs_in_the_background_and_its_results_are_shown(configured_app, client):
     response = submit(client, f"{PATH}/check", on=PATH)
     assert response.status_code == 303
     assert "The log is intact" not in read_page(client)
-    app.extensions["rensho-worker"]().drain()
+    configured_app.extensions["rensho-worker"]().drain()
     result = client.get(response.location).text.partition("<p data-end>")[2].partition("</p>")[0]
     assert "The checks found errors." in result
     assert "Failed" in result
@@ -224,7 +223,7 @@ def test_only_administrators_can_read_system_status_or_request_a_check(installat
 
 
 @pytest.mark.parametrize("settings", [{}])
-def test_doctor_fails_for_each_group_of_settings_that_cannot_be_decrypted(app, installation):
+def test_doctor_fails_for_each_group_of_settings_that_cannot_be_decrypted(configured_app, installation):
     pem = installation.sealer.pem()
     for section, name in [
         ("mail", "email settings"),
@@ -240,7 +239,7 @@ def test_doctor_fails_for_each_group_of_settings_that_cannot_be_decrypted(app, i
         )
         db.run(lambda session, _actor, write=write: write(session), system_now())
         findings = checks.run_quick_checks(
-            app.extensions["rensho-installation"], system_now(), for_operator=True
+            configured_app.extensions["rensho-installation"], system_now(), for_operator=True
         )
         errors = [
             finding.message.render_by_language(["en"])["en"]
@@ -248,7 +247,7 @@ def test_doctor_fails_for_each_group_of_settings_that_cannot_be_decrypted(app, i
             if finding.level is Level.error
         ]
         assert any(f"The saved {name} cannot be read" in error for error in errors)
-    assert run_command(app, "doctor").exit_code == 1
+    assert run_command(configured_app, "doctor").exit_code == 1
 
 
 @pytest.mark.variation

@@ -31,7 +31,6 @@ from tests.support.pdf_files import make_covered_pdf, make_pdf
 from tests.support.scenarios.corrections import change_recipient
 from tests.support.scenarios.finished_pdf import publish_pdf, upload_pdf
 from tests.support.scenarios.office import LETTER
-from tests.support.sending.review_page import site  # noqa: F401  # a fixture
 from tests.support.sending.secretary import Secretary
 
 
@@ -42,8 +41,8 @@ def files(app):
 
 
 @pytest.fixture
-def user(site):  # noqa: F811  # the imported fixture
-    return Secretary(site)
+def user(office_site):
+    return Secretary(office_site)
 
 
 @pytest.fixture
@@ -296,7 +295,7 @@ def test_revision_must_have_the_recorded_file_and_text(office, files):
 
 
 @pytest.mark.usefixtures("same_text")
-def test_copy_keeps_the_pdf_only_for_the_same_recipient(site, office, files):  # noqa: F811
+def test_copy_keeps_the_pdf_only_for_the_same_recipient(office_site, office, files):
     document = upload_pdf(office.staff, office.letter.id, b"one", files)
     same = db.run(copy_letter, office.staff, addressee={"names": {}}, letter_id=office.letter.id)
     assert load_draft(office, same.id) == document
@@ -304,7 +303,7 @@ def test_copy_keeps_the_pdf_only_for_the_same_recipient(site, office, files):  #
     copy = db.run(copy_letter, office.staff, addressee=addressee, letter_id=office.letter.id, readdress=True)
     assert (copy.pdf_file, copy.title) == (None, document.subject)
     assert "has_removed_lines" not in copy.brief
-    editor = site.get(office.staff, f"/drafts/{copy.id}/edit")
+    editor = office_site.get(office.staff, f"/drafts/{copy.id}/edit")
     assert ('type="file"' in editor, "keep the fees" in editor) == (True, False)
     with pytest.raises(ValidationError):
         load_draft(office, copy.id)

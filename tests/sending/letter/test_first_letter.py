@@ -13,8 +13,8 @@ from portal.members.registry.service import create_member, get_association
 from portal.members.registry.validation import MemberRow
 from portal.members.seats.service import add_seat
 from portal.rehearsal.scenario import actor_for_seat
-from tests.drafting.letters import WITH_ONE_DOUBT
-from tests.support.sending.review_page import LINES, enter_signers, site  # noqa: F401  # a fixture
+from tests.support.drafting.letters import WITH_ONE_DOUBT
+from tests.support.sending.review_page import LINES, enter_signers
 from tests.support.sending.secretary import Secretary
 
 TEXT = "Harbour Association\n12 Water Street\n\n4 May 2026\n\nRe: Fees\n\nDear Minister,\n\nPlease wait."
@@ -22,8 +22,8 @@ COMPLETE = "4 May 2026\n\nCanal Authority\n7 Lock Street\n\nRe: Fees\n\nDear Sir
 
 
 @pytest.fixture
-def user(site):  # noqa: F811  # the imported fixture
-    return Secretary(site).start(text=TEXT, addressee="Ministry")
+def user(office_site):
+    return Secretary(office_site).start(text=TEXT, addressee="Ministry")
 
 
 @pytest.mark.parametrize(
@@ -67,8 +67,8 @@ def test_address_is_saved_as_corrected_and_then_not_offered(user, typed, saved):
     assert ("own_address" in user.start(text=TEXT).fields) == (not saved)
 
 
-def test_letter_without_a_question_skips_the_parts_page_and_review_shows_the_guesses(site):  # noqa: F811
-    user = Secretary(site).start(303, text=COMPLETE)
+def test_letter_without_a_question_skips_the_parts_page_and_review_shows_the_guesses(office_site):
+    user = Secretary(office_site).start(303, text=COMPLETE)
     page = user.client.get(enter_signers(user.client, user.response.location.split("/")[2], lines=LINES)).text
     assert re.findall(r'<s dir="auto">(.*)</s>', page) == ["4 May 2026", "Tom Weir", "Chair"]
     assert "7 Lock Street" in page
@@ -87,8 +87,8 @@ def test_letter_without_a_question_skips_the_parts_page_and_review_shows_the_gue
     ],
     ids=["doubt", "own address", "other recipient", "other copies", "requested"],
 )
-def test_parts_page_is_shown_for_a_question(site, fields):  # noqa: F811
-    assert "Change the parts" in Secretary(site).start(**{"check_parts": "", **fields}).page
+def test_parts_page_is_shown_for_a_question(office_site, fields):
+    assert "Change the parts" in Secretary(office_site).start(**{"check_parts": "", **fields}).page
 
 
 def test_block_relabelled_as_letterhead_is_not_offered(user):
@@ -98,12 +98,12 @@ def test_block_relabelled_as_letterhead_is_not_offered(user):
     assert not db.fetch(get_association).address
 
 
-def test_address_needs_permission_to_edit_the_association(site, office):  # noqa: F811
+def test_address_needs_permission_to_edit_the_association(office_site, office):
     system = system_actor(office.staff.at)
     person = db.run(create_person, system, email="jo@ha.example", name="Jo Ash", language="en")
     seat = db.run(add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
     office.staff = actor_for_seat(seat, system.at)
-    user = Secretary(site).start(text=TEXT, addressee="Ministry")
+    user = Secretary(office_site).start(text=TEXT, addressee="Ministry")
     assert "own_address" not in user.fields
     user.submit(own_address="14 Water Street")
     assert not db.fetch(get_association).address

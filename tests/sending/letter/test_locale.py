@@ -14,7 +14,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.recipient_language import choose_recipient_language
 from tests.support.member_import import import_members
 from tests.support.scenarios.signers_page import enter_signers
-from tests.support.sending.review_page import open_review, press, site  # noqa: F401 - site is a fixture
+from tests.support.sending.review_page import open_review, press
 
 
 @pytest.mark.parametrize(
@@ -38,25 +38,25 @@ def test_recipient_language_is_chosen_or_guessed(prevails, name, address, answer
     assert choose_recipient_language(letter, addressee, chosen) == expected
 
 
-def test_review_shows_guessed_language_and_freezes_correction(site, office):  # noqa: F811
-    assert "Recipient’s language" not in open_review(site)
+def test_review_shows_guessed_language_and_freezes_correction(office_site, office):
+    assert "Recipient’s language" not in open_review(office_site)
     office.add_translation("ja")
-    page = open_review(site)
+    page = open_review(office_site)
     assert re.search(r"<summary>\s*Recipient’s language\s*<small>English</small>", page)
     assert "Use a language code" in press(
-        site, page, 422, save_options="1", signatory_style="names", recipient_language="<ja>"
+        office_site, page, 422, save_options="1", signatory_style="names", recipient_language="<ja>"
     )
-    round_id = press(site, page, 303, send="1", signatory_style="names", recipient_language="ja").rpartition(
-        "/"
-    )[2]
+    round_id = press(
+        office_site, page, 303, send="1", signatory_style="names", recipient_language="ja"
+    ).rpartition("/")[2]
     assert db.read(signoffs.get_round, office.staff, round_id=round_id).frame["presentation"] == {
         "recipient_language": "ja"
     }
 
 
 @pytest.mark.variation
-def test_unknown_country_stays_blank(site, office):  # noqa: F811
-    site.post(office.staff, "/members/new", kind="company", name_en="Elm", weight="1", country="")
+def test_unknown_country_stays_blank(office_site, office):
+    office_site.post(office.staff, "/members/new", kind="company", name_en="Elm", weight="1", country="")
     data = b"Company name,Category\nFig,books\nElm,music"
     db.run(
         import_members, office.staff, data=data, shown=db.read(plan_import, office.staff, data=data).digest
@@ -65,21 +65,28 @@ def test_unknown_country_stays_blank(site, office):  # noqa: F811
     assert sorted(office.column("SELECT country FROM member")) == ["", "", "", "JP", "JP", "JP"]
 
 
-def test_country_that_earlier_release_assumed_is_shown_before_sending(site, office):  # noqa: F811
-    review = site.post(
+def test_country_that_earlier_release_assumed_is_shown_before_sending(office_site, office):
+    review = office_site.post(
         office.staff, f"/drafts/{office.letter.id}/signers", lines="ACME, Jane Smith, jane@acme.example"
     ).location
-    page = site.get(office.staff, review)
+    page = office_site.get(office.staff, review)
     assert "Japan will be printed" not in page
-    page = press(site, page, 422, send="1", signatory_style="names", locations="y")
+    page = press(office_site, page, 422, send="1", signatory_style="names", locations="y")
     assert "Japan will be printed as the country of: Acme, Inc." in page
     assert office.column("SELECT id FROM round") == []
 
 
-def test_unknown_country_needs_no_confirmation(site, office):  # noqa: F811
+def test_unknown_country_needs_no_confirmation(office_site, office):
     lines = "Borealis, Kim Vale, kim@office.example"
-    review = enter_signers(site.client(office.staff), office.letter.id, lines=lines)
-    press(site, site.get(office.staff, review), 303, send="1", signatory_style="names", locations="y")
+    review = enter_signers(office_site.client(office.staff), office.letter.id, lines=lines)
+    press(
+        office_site,
+        office_site.get(office.staff, review),
+        303,
+        send="1",
+        signatory_style="names",
+        locations="y",
+    )
 
 
 def test_questionnaire_starts_in_english_only(office):

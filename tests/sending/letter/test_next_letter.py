@@ -27,7 +27,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.models import Visibility
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.closing import cancel_round
-from tests.drafting.letters import FINISHED
+from tests.support.drafting.letters import FINISHED
 from tests.support.locks import record_locks
 from tests.support.scenarios.office import LETTER
 from tests.support.scenarios.voting_site import Site

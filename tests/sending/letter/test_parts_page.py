@@ -19,15 +19,14 @@ from portal.drafting.imports.service import set_subject
 from portal.drafting.prosemirror import EditorMode, source_to_json
 from portal.members.registry.service import get_association
 from portal.sending.drafts import create_letter
-from tests.drafting.letters import FINISHED
+from tests.support.drafting.letters import FINISHED
 from tests.support.scenarios.office import LETTER
-from tests.support.sending.review_page import site  # noqa: F401  # a fixture
 from tests.support.sending.secretary import Secretary
 
 
 @pytest.fixture
-def user(site):  # noqa: F811  # the imported fixture
-    return Secretary(site)
+def user(office_site):
+    return Secretary(office_site)
 
 
 def list_offered_companies(user):

@@ -7,8 +7,7 @@ import pytest
 from portal.drafting.forms.parts_page import arrange_blocks
 from portal.drafting.imports.parts import Assignment, Part
 from portal.drafting.imports.questions import list_questions
-from tests.drafting.letters import FINISHED, WITH_ONE_DOUBT
-from tests.support.sending.review_page import site  # noqa: F401  # a fixture
+from tests.support.drafting.letters import FINISHED, WITH_ONE_DOUBT
 from tests.support.sending.secretary import Secretary
 
 WITHOUT_SUBJECT = (
@@ -17,8 +16,8 @@ WITHOUT_SUBJECT = (
 
 
 @pytest.fixture
-def user(site):  # noqa: F811  # the imported fixture
-    return Secretary(site)
+def user(office_site):
+    return Secretary(office_site)
 
 
 def answer(user, label):

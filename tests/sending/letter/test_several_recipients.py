@@ -8,7 +8,7 @@ from portal.drafting import service as drafting
 from portal.drafting.imports.addressees import detect_addressee
 from portal.drafting.imports.reader import import_text
 from tests.support.sending.link_visitor import Visitor, read_mail
-from tests.support.sending.review_page import open_review, site  # noqa: F401  # a fixture
+from tests.support.sending.review_page import open_review
 from tests.support.sending.secretary import Secretary
 
 TEXT = "Re: Towpaths\n\nDear Ministers,\n\nPlease keep the towpaths open.\n\nYours sincerely,"
@@ -44,11 +44,11 @@ def test_update_without_lines_keeps_those_that_still_match():
     assert normalize_addressee({"recipients": ["C"]}, stored) == {"recipients": ["C"]}
 
 
-def test_lines_survive_an_edit_and_are_shown_to_staff_and_signers(app, office, site):  # noqa: F811
-    user = Secretary(site).start(text=f"{HEAD}\n\n{TEXT}").submit()
+def test_lines_survive_an_edit_and_are_shown_to_staff_and_signers(app, office, office_site):
+    user = Secretary(office_site).start(text=f"{HEAD}\n\n{TEXT}").submit()
     office.letter = db.read(drafting.get_letter, office.staff, letter_id=user.response.location.split("/")[2])
     user.start(303, f"/drafts/{office.letter.id}/edit", cc_en="Clerk")
-    assert HEAD.replace("\n", "<br>") in open_review(site)
+    assert HEAD.replace("\n", "<br>") in open_review(office_site)
     office.send()
     signer = Visitor(app)
     assert HEAD.replace("\n", "<br>") in signer.client.get(signer.link).text

@@ -13,7 +13,6 @@ from portal.drafting.imports import reader, staged_pdf
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.lib.storage.pending_uploads import PendingUploadStore
 from portal.web.installation import current_temp_files
-from tests.support.sending.review_page import site  # noqa: F401  # a fixture
 from tests.support.sending.secretary import Secretary
 
 ORIGINAL = b"%PDF with a comment"
@@ -41,8 +40,8 @@ def store(app, office):
 
 
 @pytest.fixture
-def user(site):  # noqa: F811  # the imported fixture
-    return Secretary(site).start(start="upload", file=(io.BytesIO(ORIGINAL), "letter.pdf"))
+def user(office_site):
+    return Secretary(office_site).start(start="upload", file=(io.BytesIO(ORIGINAL), "letter.pdf"))
 
 
 def confirm(user, **fields):

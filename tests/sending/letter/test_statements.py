@@ -14,7 +14,7 @@ from portal.letters.preflight.service import check_statement
 from portal.letters.record.schema import Consent, ScheduledWork
 from portal.signoffs.rounds.closing import cancel_round
 from tests.support.sending.addressee import set_addressee
-from tests.support.sending.review_page import open_review, site  # noqa: F401 - a fixture
+from tests.support.sending.review_page import open_review
 
 
 def is_statement(office):
@@ -33,13 +33,18 @@ def test_letter_cannot_become_a_statement_until_signing_is_cancelled(office_on_e
 
 
 @pytest.mark.variation
-def test_settings_page_makes_a_statement_only_if_the_box_is_ticked(site, office):  # noqa: F811
+def test_settings_page_makes_a_statement_only_if_the_box_is_ticked(office_site, office):
     path, fields = f"/campaigns/{office.letter.campaign_id}/edit", {"title_en": "T", "order_rule": "gojuon"}
-    assert "Enter the recipient’s name." in site.post(office.staff, path, 422, **fields, addressee_en="").text
-    site.post(office.staff, path, **fields, statement="y", addressee_en="Ministry", recipients="Agency")
+    assert (
+        "Enter the recipient’s name."
+        in office_site.post(office.staff, path, 422, **fields, addressee_en="").text
+    )
+    office_site.post(
+        office.staff, path, **fields, statement="y", addressee_en="Ministry", recipients="Agency"
+    )
     assert is_statement(office)
-    assert "salutation" not in lxml.html.fromstring(open_review(site)).text_content()
-    site.post(office.staff, path, **fields, addressee_en="Ministry")
+    assert "salutation" not in lxml.html.fromstring(open_review(office_site)).text_content()
+    office_site.post(office.staff, path, **fields, addressee_en="Ministry")
     assert not is_statement(office)
 
 

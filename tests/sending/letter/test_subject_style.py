@@ -17,20 +17,19 @@ from portal.letters.issuance.snapshot import build_reviewed_record
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.signoffs.corrections.classifier import find_flagged_changes
 from portal.signoffs.rounds import freezing
-from tests.support.sending.review_page import site  # noqa: F401  # a fixture
 from tests.support.sending.secretary import Secretary
-from tests.support.sending.signatories import sign, visit  # noqa: F401  # a fixture
+from tests.support.sending.signatories import sign
 
 TEXT = "Harbour Association\n\nBy email\n\nTo: Ms Ann Reed\n\nDear Ms Reed,\n\nPlease keep the locks open."
 SOURCE = "# Locks {.unprinted}\n\nPlease wait.\n"
 
 
 @pytest.fixture
-def user(site):  # noqa: F811  # the imported fixture
-    return Secretary(site)
+def user(office_site):
+    return Secretary(office_site)
 
 
-def test_unprinted_subject_is_part_of_what_is_signed(app, office, user, visit):  # noqa: F811
+def test_unprinted_subject_is_part_of_what_is_signed(app, office, user, visit):
     assert "printed without “To:”" in user.start(text=TEXT).page
     text = user.submit(subject="Locks").read_letter()[1]
     assert text.startswith("# Locks {.unprinted}\n\nBy email {.reference}\n\nDear")

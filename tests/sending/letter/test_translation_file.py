@@ -12,8 +12,8 @@ from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.docx.inside_address import format_copies
 from portal.members.registry.service import get_association
-from tests.drafting.docx.word_editor import WordSimulator
-from tests.support.sending.review_page import LINES, click, enter_signers, site  # noqa: F401  # a fixture
+from tests.support.drafting.word_editor import WordSimulator
+from tests.support.sending.review_page import LINES, click, enter_signers
 
 HEADS = {
     "ja": "Tidal Data, Inc.\n最高経営責任者 Robin Vale 殿",
@@ -40,8 +40,8 @@ def upload_file(code, **options):
 
 
 @pytest.fixture
-def client(site):  # noqa: F811  # the imported fixture
-    return site.client(site.scenario.staff)
+def client(office_site):
+    return office_site.client(office_site.scenario.staff)
 
 
 def start(client, **fields):
@@ -79,13 +79,13 @@ def replace_text(client, letter, file):
 
 
 @pytest.mark.parametrize(("first", "second"), ORDERS)
-def test_new_letter_takes_second_file_as_translation(site, client, first, second):  # noqa: F811
+def test_new_letter_takes_second_file_as_translation(office_site, client, first, second):
     page = start(client, file=upload_file(first), translation_file=upload_file(second))
     assert "許諾を得るよう" in page.text
     assert "obtain permission" in page.text
     letter = confirm(client, page)
     assert (letter.languages, letter.prevails) == ((first, second), first)
-    document = db.read(working_copy.parse_working_copy, site.scenario.staff, letter_id=letter.id)
+    document = db.read(working_copy.parse_working_copy, office_site.scenario.staff, letter_id=letter.id)
     assert document.subject == {"ja": "海図の利用に関する要望書", "en": "Use of our charts"}
     assert read_addresses(letter) == HEADS
     assert not letter.brief["notices"]
@@ -98,13 +98,17 @@ def test_two_files_without_a_question_go_straight_to_signers(client):
 
 
 @pytest.mark.parametrize(("first", "second"), ORDERS)
-def test_last_line_is_the_sender_if_the_other_file_ends_with_the_association(site, client, first, second):  # noqa: F811
+def test_last_line_is_the_sender_if_the_other_file_ends_with_the_association(
+    office_site, client, first, second
+):
     own = db.fetch(get_association).names["en"]
     endings = {"en": ("Sincerely,", own), "ja": ("敬具", "一般社団法人海図出版協会")}
     files = [as_file(write_letter(code).replace(*endings[code])) for code in (first, second)]
     page = start(client, file=files[0], translation_file=files[1])
     assert "Keep this line?" not in page.text
-    texts = db.read(working_copy.get_working_copy, site.scenario.staff, letter_id=confirm(client, page).id)
+    texts = db.read(
+        working_copy.get_working_copy, office_site.scenario.staff, letter_id=confirm(client, page).id
+    )
     assert "海図出版協会" not in texts["ja"].text
 
 

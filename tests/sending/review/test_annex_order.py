@@ -8,7 +8,7 @@ from portal.campaigns import service as campaigns
 from portal.campaigns.models import Campaign
 from portal.evidence import service as evidence
 from portal.letters.record.presentation import describe_presentation
-from tests.support.sending.review_page import open_review, press, site  # noqa: F401 - a fixture
+from tests.support.sending.review_page import open_review, press
 
 CHECKBOX = 'name="accept_moved_annexes"'
 
@@ -44,11 +44,11 @@ def keep_exhibits_first(office):
     )
 
 
-def test_works_stay_annex_a_when_an_exhibit_is_added(app, site, office):  # noqa: F811
+def test_works_stay_annex_a_when_an_exhibit_is_added(app, office_site, office):
     collect_works(office, True)
     office.edit("the fees", "the fees for the charts in Annex A")
     add_exhibit(app, office)
-    assert CHECKBOX not in open_review(site)
+    assert CHECKBOX not in open_review(office_site)
     assert describe_presentation(office.send().frame, "UTC")["presentation"]["works_first"]
 
 
@@ -61,57 +61,63 @@ def test_case_that_had_an_exhibit_at_the_upgrade_keeps_its_order(app, office):
 
 
 @pytest.mark.variation
-def test_review_asks_once_when_collecting_works_moves_the_cited_exhibits(app, site, office):  # noqa: F811
+def test_review_asks_once_when_collecting_works_moves_the_cited_exhibits(app, office_site, office):
     collect_works(office, False)
     office.edit("the fees", "the fees in Annex A")
     add_exhibit(app, office)
     collect_works(office, True)
-    page = press(site, open_review(site), 422, send="1", message="Thank you.")
+    page = press(office_site, open_review(office_site), 422, send="1", message="Thank you.")
     assert all(part in page for part in (CHECKBOX, "is now “Annex B (Exhibits)”", "Thank you."))
     assert office.column("SELECT id FROM round") == []
-    press(site, page, 303, send="1", accept_moved_annexes="y")
+    press(office_site, page, 303, send="1", accept_moved_annexes="y")
     office.edit("Please keep", "Kindly keep")
-    assert CHECKBOX not in open_review(site)
+    assert CHECKBOX not in open_review(office_site)
 
 
 @pytest.mark.variation
-def test_review_asks_until_the_citation_follows_a_removed_exhibit(app, site, office):  # noqa: F811
+def test_review_asks_until_the_citation_follows_a_removed_exhibit(app, office_site, office):
     collect_works(office, True)
     keep_exhibits_first(office)
     exhibit = add_exhibit(app, office)
     office.edit("the fees", "the fees in Annex B")
-    assert CHECKBOX not in open_review(site)
+    assert CHECKBOX not in open_review(office_site)
     db.run(evidence.remove_exhibit, office.staff, exhibit_id=exhibit.id)
-    assert "is now “Annex A (Schedule of Works)”" in open_review(site)
+    assert "is now “Annex A (Schedule of Works)”" in open_review(office_site)
     office.edit("Annex B", "Annex A")
-    assert CHECKBOX not in open_review(site)
+    assert CHECKBOX not in open_review(office_site)
 
 
 @pytest.mark.parametrize("has_exhibit", [True, pytest.param(False, marks=pytest.mark.variation)])
-def test_review_offers_to_collect_the_works_that_the_text_cites(app, site, office, has_exhibit):  # noqa: F811
+def test_review_offers_to_collect_the_works_that_the_text_cites(app, office_site, office, has_exhibit):
     collect_works(office, False)
     office.edit("the fees", "the fees for the works listed in Annex A")
     if has_exhibit:
         add_exhibit(app, office)
-    page = press(site, open_review(site), 422, send="1", message="Thank you.")
+    page = press(office_site, open_review(office_site), 422, send="1", message="Thank you.")
     assert all(part in page for part in (CHECKBOX, "works lists are not collected", 'name="collect_works"'))
     assert page.count("works lists are not collected") == 1
-    page = press(site, page, 200, collect_works="1", message="Thank you.")
+    page = press(office_site, page, 200, collect_works="1", message="Thank you.")
     assert CHECKBOX not in page
     assert "Thank you." in page
-    press(site, page, 303, send="1")
+    press(office_site, page, 303, send="1")
     assert db.fetch(campaigns.load_campaign, office.letter.campaign_id).collects_works
 
 
 @pytest.mark.variation
-def test_review_asks_once_about_each_missing_annex(site, office):  # noqa: F811
+def test_review_asks_once_about_each_missing_annex(office_site, office):
     collect_works(office, False)
     office.edit("the fees", "the fees in Annex A")
-    press(site, press(site, open_review(site), 422, send="1"), 303, send="1", accept_moved_annexes="y")
+    press(
+        office_site,
+        press(office_site, open_review(office_site), 422, send="1"),
+        303,
+        send="1",
+        accept_moved_annexes="y",
+    )
     office.edit("Please keep", "Kindly keep")
-    assert CHECKBOX not in open_review(site)
+    assert CHECKBOX not in open_review(office_site)
     office.edit("Annex A", "Annex A and Annex B")
-    page = open_review(site)
+    page = open_review(office_site)
     assert CHECKBOX in page
     assert 'name="collect_works"' not in page  # The setting cannot change during signing.
 

@@ -9,11 +9,11 @@ from portal.core.errors import ValidationError
 from portal.sending.service import circulate_letter
 from portal.sending.signers import Signer
 from portal.signoffs.rounds.closing import cancel_round
-from tests.application.small_app import client_of
-from tests.signoffs.scenario import BOTH_LEVELS, build_scenario
+from tests.support.app import client_of
 from tests.support.arguments import circulation_arguments
 from tests.support.disclosure import HIDDEN
 from tests.support.queued_mail import list_mail
+from tests.support.scenario import BOTH_LEVELS, build_scenario
 from tests.support.scenarios.signers_page import enter_signers
 from tests.support.sending.review_page import click
 from tests.support.sessions import bypass_step_up

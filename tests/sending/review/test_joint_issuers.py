@@ -22,18 +22,15 @@ from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.sign_on.supporters import accept_as_member
 from portal.signoffs.voiding.service import void_approval
 from portal.works.forms import WorkForm
-from tests.signoffs.rounds.review_form import read_review_form
-from tests.signoffs.scenario import make_answer
+from tests.support.scenario import make_answer
 from tests.support.scenarios.office import LETTER
-from tests.support.sending import signatories
 from tests.support.sending.addressee import set_addressee
 from tests.support.sending.link_visitor import JANE, YAMADA, read_mail, revise
-from tests.support.sending.review_page import open_review, press, site  # noqa: F401 - a fixture
+from tests.support.sending.review_page import open_review, press
 from tests.support.sending.sent_rounds import list_rounds
 from tests.support.sending.signatories import list_choices, list_signatories, sign
 from tests.support.sending.terms import reopen_review
-
-visit = signatories.visit  # the fixture
+from tests.support.signoffs.review_form import read_review_form
 
 AOZORA = "new-青空"
 AGREED = {"text": True, "mandate": True, "corrections": True}
@@ -48,15 +45,15 @@ def validate(office, view, answer):
 
 
 @pytest.mark.integration
-def test_joint_issuer_survives_circulation_campaign_edit_and_revision(site, office):  # noqa: F811
-    press(site, open_review(site), 303, circulate="1", issuers=AOZORA)
+def test_joint_issuer_survives_circulation_campaign_edit_and_revision(office_site, office):
+    press(office_site, open_review(office_site), 303, circulate="1", issuers=AOZORA)
     (member_id,) = set(office.column("SELECT id FROM member")) - set(office.members.values())
     edit = {"title_en": "T", "addressee_en": "A", "order_rule": "gojuon", "signatory_style": "names"}
-    site.post(office.staff, f"/campaigns/{office.letter.campaign_id}/edit", **edit)
-    press(site, site.get(office.staff, f"/drafts/{office.letter.id}/review"), 303, send="1")
-    page = reopen_review(site)
+    office_site.post(office.staff, f"/campaigns/{office.letter.campaign_id}/edit", **edit)
+    press(office_site, office_site.get(office.staff, f"/drafts/{office.letter.id}/review"), 303, send="1")
+    page = reopen_review(office_site)
     assert read_review_form(page)["threshold"] == ["two thirds"]
-    press(site, page, 303, send="1", note="Stronger.")
+    press(office_site, page, 303, send="1", note="Stronger.")
     second, first = list_rounds(office)
     assert list_issuer_ids(second.frame) == [member_id]
     assert second.rule == first.rule
@@ -64,16 +61,19 @@ def test_joint_issuer_survives_circulation_campaign_edit_and_revision(site, offi
 
 
 @pytest.mark.variation
-def test_stale_review_page_does_not_unmark_joint_issuers(site, office):  # noqa: F811
-    stale, acme = open_review(site), office.members["Acme, Inc."]
-    press(site, stale, 200, save_options="1", issuers=[AOZORA, acme])
+def test_stale_review_page_does_not_unmark_joint_issuers(office_site, office):
+    stale, acme = open_review(office_site), office.members["Acme, Inc."]
+    press(office_site, stale, 200, save_options="1", issuers=[AOZORA, acme])
     digest = html.unescape(read_review_form(stale)["shown"][0])
-    assert set(read_review_form(press(site, stale, 409, send="1", shown=digest))["issuers"]) == {AOZORA, acme}
+    assert set(read_review_form(press(office_site, stale, 409, send="1", shown=digest))["issuers"]) == {
+        AOZORA,
+        acme,
+    }
 
 
 @pytest.mark.variation
-def test_marked_company_stays_a_joint_issuer_when_it_is_added_to_the_registry(site, office):  # noqa: F811
-    press(site, open_review(site), 200, save_options="1", issuers=AOZORA)
+def test_marked_company_stays_a_joint_issuer_when_it_is_added_to_the_registry(office_site, office):
+    press(office_site, open_review(office_site), 200, save_options="1", issuers=AOZORA)
     row = MemberRow({"ja": "株式会社青空"}, reading="アオゾラ", contact_email=YAMADA)
     member = db.run(create_member, office.staff, row=row)
     assert list_issuer_ids(office.send().frame) == [member.id]
@@ -118,14 +118,20 @@ def test_company_that_was_unnamed_must_opt_in_as_joint_issuer(app, office, visit
 
 
 @pytest.mark.integration
-def test_letter_can_be_sent_again_without_a_joint_issuer_that_declined(site, office, visit):  # noqa: F811
+def test_letter_can_be_sent_again_without_a_joint_issuer_that_declined(office_site, office, visit):
     view = office.send(rule="1", issuers=[office.members["Acme, Inc."]])
     sign(visit(YAMADA))
     visit().press("Approve and sign", decision="decline", reason="No.").enter_code("Confirm and send")
-    status = site.get(office.staff, f"/rounds/{view.id}")
+    status = office_site.get(office.staff, f"/rounds/{view.id}")
     assert "cannot be issued without Acme, Inc." in status
-    site.post(office.staff, f"/rounds/{view.id}/cancel", reason="Acme declined.")
-    press(site, site.get(office.staff, f"/drafts/{office.letter.id}/review"), 303, send="1", issuers=[])
+    office_site.post(office.staff, f"/rounds/{view.id}/cancel", reason="Acme declined.")
+    press(
+        office_site,
+        office_site.get(office.staff, f"/drafts/{office.letter.id}/review"),
+        303,
+        send="1",
+        issuers=[],
+    )
     new_round = list_rounds(office)[0]
     assert (new_round.rule, list_issuer_ids(new_round.frame)) == (view.chosen_rule, [])
 
@@ -144,10 +150,10 @@ def test_company_whose_signature_was_voided_stays_on_the_roll(office, visit, is_
 
 
 @pytest.mark.variation
-def test_default_countries_are_shown_before_they_are_frozen(app, site, office, visit):  # noqa: F811
-    page = press(site, open_review(site), 422, send="1", locations="y")
+def test_default_countries_are_shown_before_they_are_frozen(app, office_site, office, visit):
+    page = press(office_site, open_review(office_site), 422, send="1", locations="y")
     assert "Japan will be printed as the country of: Acme" in page
-    press(site, page, 303, send="1")
+    press(office_site, page, 303, send="1")
     jane = visit()
     assert "Country or region Japan" in " ".join(jane.text.split())
     sign(jane)

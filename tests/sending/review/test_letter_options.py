@@ -17,8 +17,8 @@ from portal.letters.record.presentation import describe_presentation
 from portal.rehearsal.inputs import _read_options
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.frame import build_option_keys
-from tests.lib.pdf.poppler import extract_pdf_pages
-from tests.support.sending.review_page import open_review, press, site  # noqa: F401 - site is a fixture
+from tests.support.pdf.poppler import extract_pdf_pages
+from tests.support.sending.review_page import open_review, press
 
 OPTIONS = {
     "numbered": "y",
@@ -72,23 +72,25 @@ def test_spelling_follows_governing_law_and_paper_size(brief, spelling):
 
 
 @pytest.mark.integration
-def test_saving_letter_options_on_review_page_keeps_other_input(site, office):  # noqa: F811
-    page = open_review(site)
+def test_saving_letter_options_on_review_page_keeps_other_input(office_site, office):
+    page = open_review(office_site)
     assert NUMBER not in page
     assert "not a valid email address" in press(
-        site, page, 422, save_options="1", **OPTIONS, contact_email="ann@"
+        office_site, page, 422, save_options="1", **OPTIONS, contact_email="ann@"
     )
-    saved = press(site, page, 200, save_options="1", message="Thank you.", **OPTIONS)
+    saved = press(office_site, page, 200, save_options="1", message="Thank you.", **OPTIONS)
     assert all(text in saved for text in ("Letter options saved", "Thank you.", NUMBER))
-    press(site, page, 409, send="1")
-    press(site, saved, 303, send="1", **OPTIONS)
+    press(office_site, page, 409, send="1")
+    press(office_site, saved, 303, send="1", **OPTIONS)
 
 
 @pytest.mark.integration
-def test_sending_freezes_letter_options(site, office):  # noqa: F811
+def test_sending_freezes_letter_options(office_site, office):
     staff, campaign_id = office.staff, office.letter.campaign_id
-    round_id = press(site, open_review(site), 303, send="1", **OPTIONS).rpartition("/")[2]
-    site.post(staff, f"/campaigns/{campaign_id}/edit", title_en="T", addressee_en="A", order_rule="gojuon")
+    round_id = press(office_site, open_review(office_site), 303, send="1", **OPTIONS).rpartition("/")[2]
+    office_site.post(
+        staff, f"/campaigns/{campaign_id}/edit", title_en="T", addressee_en="A", order_rule="gojuon"
+    )
     assert db.read(campaigns.get_campaign, staff, campaign_id).letter_options.numbered, (
         "an old form keeps them"
     )
@@ -103,10 +105,12 @@ def test_sending_freezes_letter_options(site, office):  # noqa: F811
     assert view.frame["presentation"] == {"numbered": True, "signatories": "signers"}
     assert (view.frame["contact"], view.frame["order"]) == ({"name": "Ann Lee"}, "category")
     assert view.frame["layout"] == layouts.CURRENT
-    preview = " ".join(extract_pdf_pages(site.client(staff).get(f"/rounds/{round_id}/preview.pdf").data))
+    preview = " ".join(
+        extract_pdf_pages(office_site.client(staff).get(f"/rounds/{round_id}/preview.pdf").data)
+    )
     assert all(text in preview for text in ("Ann Lee", "will be listed here"))
-    assert NUMBER in site.get(staff, f"/revisions/{view.revision_id}")
-    docx = site.client(staff).get(f"/revisions/{view.revision_id}.docx").data
+    assert NUMBER in office_site.get(staff, f"/revisions/{view.revision_id}")
+    docx = office_site.client(staff).get(f"/revisions/{view.revision_id}.docx").data
     assert b"NumberedParagraph" in zipfile.ZipFile(io.BytesIO(docx)).read("word/document.xml")
 
 

@@ -23,11 +23,11 @@ from portal.works.published_lists import service as published_lists
 from portal.works.published_lists.tasks import ListUpload, enqueue_check
 from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.service import submit_list
-from tests.conftest import make_actor
 from tests.letters.list_checks import PUBLISHED_LIST, answer_match, cite_list, record_check
-from tests.lib.pdf.poppler import extract_pdf_text
-from tests.support.sending.link_visitor import Visitor, letter  # noqa: F401 - a fixture
-from tests.support.sending.review_page import open_review, press, site  # noqa: F401 - a fixture
+from tests.support.actors import make_actor
+from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.sending.link_visitor import Visitor
+from tests.support.sending.review_page import open_review, press
 from tests.support.sending.sent_rounds import list_rounds
 
 LINES = "ACME, Jane Smith, jane@acme.example\nDelta GmbH, Dirk Roth, dirk@delta.example"
@@ -75,20 +75,20 @@ def build_record(app, office, view):
 
 
 @pytest.mark.integration
-def test_review_offers_annex_after_a_check_and_freezes_the_list_that_it_showed(letter, site):  # noqa: F811
+def test_review_offers_annex_after_a_check_and_freezes_the_list_that_it_showed(letter, office_site):
     submit(letter, "Acme, Inc.", "Found", "Late")
-    stale_page = open_review(site)
+    stale_page = open_review(office_site)
     assert 'name="cites_list"' not in stale_page
     check(letter)
-    page = press(site, stale_page, 409, send="1")
+    page = press(office_site, stale_page, 409, send="1")
     assert "1 possible match has not been confirmed" in page
-    page = press(site, page, 200, save_options="1", cites_list="y")
+    page = press(office_site, page, 200, save_options="1", cites_list="y")
     assert page.count("1 possible match has not been confirmed") == 1
-    preview = site.client(letter.staff).get(f"/drafts/{letter.letter.id}/preview.pdf").data
+    preview = office_site.client(letter.staff).get(f"/drafts/{letter.letter.id}/preview.pdf").data
     assert "[…] works in the schedule appear in the list “Open Shelf”" in extract_pdf_text(preview)
-    edit_page = site.get(letter.staff, f"/campaigns/{letter.letter.campaign_id}/edit")
+    edit_page = office_site.get(letter.staff, f"/campaigns/{letter.letter.campaign_id}/edit")
     assert '<input type="hidden" name="cites_list" value="y">' in edit_page
-    press(site, page, 303, send="1", cites_list="y")
+    press(office_site, page, 303, send="1", cites_list="y")
     check(letter, name="Another Shelf")
     (view,) = list_rounds(letter)
     assert view.frame["published_list"].items() > CITED.items()
@@ -97,13 +97,13 @@ def test_review_offers_annex_after_a_check_and_freezes_the_list_that_it_showed(l
 
 
 @pytest.mark.variation
-def test_check_adds_no_annex_without_the_option(letter):  # noqa: F811
+def test_check_adds_no_annex_without_the_option(letter):
     check(letter)
     assert "published_list" not in letter.send().frame
 
 
 @pytest.mark.integration
-def test_signer_sees_own_marks_and_only_matches_that_counted_at_sending_are_marked(app, letter):  # noqa: F811
+def test_signer_sees_own_marks_and_only_matches_that_counted_at_sending_are_marked(app, letter):
     acme = submit(letter, "Acme, Inc.", "Found", "Early", "Late", "Regretted", "Absent")
     submit(letter, "Delta GmbH", "Rival")
     check(letter)
@@ -125,7 +125,7 @@ def test_signer_sees_own_marks_and_only_matches_that_counted_at_sending_are_mark
 
 @pytest.mark.variation
 @pytest.mark.parametrize("owners", [["Acme, Inc."], ["Acme, Inc.", "Delta GmbH"]])
-def test_joint_work_is_marked_only_if_it_counts_for_every_owner(letter, owners):  # noqa: F811
+def test_joint_work_is_marked_only_if_it_counts_for_every_owner(letter, owners):
     signers = [submit(letter, company, "Shared") for company in ("Acme, Inc.", "Delta GmbH")]
     campaign_id, counted = letter.letter.campaign_id, {letter.members[name] for name in owners}
     db.run(settle_claims, letter.staff, campaign_id=campaign_id, reason="Co-published.")
@@ -138,13 +138,13 @@ def test_joint_work_is_marked_only_if_it_counts_for_every_owner(letter, owners):
     assert row.in_published_list is (len(owners) == 2)
 
 
-def test_withheld_company_in_name_of_list_is_reported(app, letter):  # noqa: F811
+def test_withheld_company_in_name_of_list_is_reported(app, letter):
     check(letter, name="The Delta GmbH catalogue")
     (disclosure, *_) = find_disclosures(*build_record(app, letter, send(letter)))
     assert (disclosure.part, disclosure.term) == ("published_list", "Delta GmbH")
 
 
-def test_identifier_matches_of_release_0_3_are_judged_again(letter):  # noqa: F811
+def test_identifier_matches_of_release_0_3_are_judged_again(letter):
     numbers = {
         "Salt": ["ISBN 9780306406157"],
         "Filler": ["ISBN 0000000000"],
@@ -183,11 +183,11 @@ def test_identifier_matches_of_release_0_3_are_judged_again(letter):  # noqa: F8
 
 
 @pytest.mark.integration
-def test_review_warns_of_running_check_and_unchecked_lists(letter, site):  # noqa: F811
+def test_review_warns_of_running_check_and_unchecked_lists(letter, office_site):
     check(letter)
     submit(letter, "Acme, Inc.", "Found")
     db.run(cite_list, letter.staff, campaign_id=letter.letter.campaign_id)
-    page = open_review(site)
+    page = open_review(office_site)
     assert "since then will not be marked" in page
     assert "still running" not in page
     upload = ListUpload(
@@ -198,12 +198,12 @@ def test_review_warns_of_running_check_and_unchecked_lists(letter, site):  # noq
         file_digest=CITED["sha256"],
     )
     db.run(enqueue_check, letter.staff, upload=upload)
-    assert "still running" in press(site, page, 200, save_options="1", cites_list="y")
+    assert "still running" in press(office_site, page, 200, save_options="1", cites_list="y")
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("is_checked", [True, False])
-def test_officer_summary_counts_list_submitted_after_the_check(app, letter, is_checked):  # noqa: F811
+def test_officer_summary_counts_list_submitted_after_the_check(app, letter, is_checked):
     if not is_checked:
         check(letter)
     submit(letter, "Acme, Inc.", "Found", "Late")

@@ -7,7 +7,7 @@ from portal import db
 from portal.core.permissions import Role
 from portal.members.registry.service import find_members_by_name, get_association
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
-from tests.support.sending.review_page import click, open_review, press, site  # noqa: F401  # A fixture.
+from tests.support.sending.review_page import click, open_review, press
 from tests.support.staff import add_staff
 
 
@@ -24,19 +24,19 @@ def list_printed_names(office):
 
 
 @pytest.fixture
-def review(site, office):  # noqa: F811
+def review(office_site, office):
     office.add_translation("ja")
-    return open_review(site)
+    return open_review(office_site)
 
 
-def test_names_entered_on_review_are_printed(site, office, review):  # noqa: F811
+def test_names_entered_on_review_are_printed(office_site, office, review):
     fields = map_fields(review)
     entered = {
         fields["Japanese name of Harbour Association (optional)"]: "港湾協会",
         fields["Japanese name of Acme, Inc. (optional)"]: "アクメ株式会社",
         fields["English name of 株式会社青空 (optional)"]: " Aozora  Inc. ",
     }
-    press(site, review, 303, send="1", **entered)
+    press(office_site, review, 303, send="1", **entered)
     association, *companies = list_printed_names(office)
     assert association == {"en": "Harbour Association", "ja": "港湾協会"}
     assert {"en": "Acme, Inc.", "ja": "アクメ株式会社"} in companies
@@ -44,44 +44,44 @@ def test_names_entered_on_review_are_printed(site, office, review):  # noqa: F81
 
 
 @pytest.mark.variation
-def test_empty_names_do_not_block_sending(site, office, review):  # noqa: F811
-    press(site, review, 303, send="1")
+def test_empty_names_do_not_block_sending(office_site, office, review):
+    press(office_site, review, 303, send="1")
     assert [len(names) for names in list_printed_names(office)] == [1, 1, 1]
 
 
 @pytest.mark.variation
-def test_circulating_stores_the_names(site, office, review):  # noqa: F811
+def test_circulating_stores_the_names(office_site, office, review):
     field = map_fields(review)["English name of 株式会社青空 (optional)"]
-    press(site, review, 303, circulate="1", **{field: "Aozora Inc."})
+    press(office_site, review, 303, circulate="1", **{field: "Aozora Inc."})
     assert db.read(find_members_by_name, office.staff, names=["Aozora Inc."])
 
 
 @pytest.mark.variation
 @pytest.mark.parametrize(("name", "error"), [("あおぞら", "in Latin letters"), ("A" * 201, "200 characters")])
-def test_invalid_name_is_kept_and_nothing_is_saved(site, review, name, error):  # noqa: F811
+def test_invalid_name_is_kept_and_nothing_is_saved(office_site, review, name, error):
     field = map_fields(review)["English name of 株式会社青空 (optional)"]
-    page = press(site, review, 422, send="1", missing_name_association="港湾協会", **{field: name})
+    page = press(office_site, review, 422, send="1", missing_name_association="港湾協会", **{field: name})
     assert all(text in page for text in (error, f'value="{name}"', 'value="港湾協会"'))
     assert "ja" not in db.fetch(get_association).names
 
 
 @pytest.mark.variation
-def test_letter_in_english_prompts_only_for_a_name_in_another_script(site):  # noqa: F811
-    assert list(map_fields(open_review(site))) == ["English name of 株式会社青空 (optional)"]
+def test_letter_in_english_prompts_only_for_a_name_in_another_script(office_site):
+    assert list(map_fields(open_review(office_site))) == ["English name of 株式会社青空 (optional)"]
 
 
 @pytest.mark.variation
-def test_letter_manager_is_told_who_can_translate_the_associations_name(site, office, review):  # noqa: F811
+def test_letter_manager_is_told_who_can_translate_the_associations_name(office_site, office, review):
     manager = add_staff("kim@ha.example", Role.case_manager)
-    page = site.get(manager, f"/drafts/{office.letter.id}/review")
+    page = office_site.get(manager, f"/drafts/{office.letter.id}/review")
     assert "管理者に団体情報の編集を依頼してください" in page  # This user reads Japanese.
     assert "missing_name_association" not in page
 
 
 @pytest.mark.parametrize("name", ["Shirakaba Inc.", pytest.param("", marks=pytest.mark.variation)])
-def test_add_company_prompts_once(site, office, name):  # noqa: F811
+def test_add_company_prompts_once(office_site, office, name):
     office.add_translation("ja")
-    client = site.client(office.staff)
+    client = office_site.client(office.staff)
     status = client.get(f"/rounds/{office.send().id}")
     page = click(
         client, status, "Add company and send", company="株式会社白樺", email="ito@shirakaba.example"

@@ -19,7 +19,7 @@ from portal.signoffs.countersigning.officer_names import load_officer, translate
 from portal.signoffs.rounds.frame import build_frame
 from portal.signoffs.rounds.queries import list_letter_rounds
 from tests.support.scenarios.office import LETTER
-from tests.support.sending.review_page import open_review, press, site  # noqa: F401  # A fixture.
+from tests.support.sending.review_page import open_review, press
 
 JAPANESE_LINE = "理事長　李　三郎"
 
@@ -51,7 +51,7 @@ def countersign_as(office, entered):
     return officer.title["ja"], officer.names["ja"]
 
 
-def read_preview(site, office):  # noqa: F811
+def read_preview(site, office):
     pdf = site.client(office.staff).get(f"/drafts/{office.letter.id}/preview.pdf").data
     return "".join(
         "".join(page.get_textpage().get_text_range().split()) for page in pypdfium2.PdfDocument(pdf)
@@ -66,18 +66,18 @@ def get_today(office):
     return office.staff.at.astimezone(ZoneInfo("Asia/Tokyo")).date()
 
 
-def test_files_line_is_filled_in_previewed_and_stored_with_the_officer(site, office):  # noqa: F811
+def test_files_line_is_filled_in_previewed_and_stored_with_the_officer(office_site, office):
     start_letter(office)
     add_japanese_file(office, f"港湾協会\n{JAPANESE_LINE}")
-    review = open_review(site)
+    review = open_review(office_site)
     assert list_officer_values(review) == ["李　三郎", "理事長"]
-    assert all(line in read_preview(site, office) for line in ("港湾協会理事長李三郎", "SamLeeChair"))
+    assert all(line in read_preview(office_site, office) for line in ("港湾協会理事長李三郎", "SamLeeChair"))
     assert countersign_as(office, {}) == ("Chair", "Sam Lee"), "nobody has confirmed the suggestion"
-    press(site, review, 303, send="1")
+    press(office_site, review, 303, send="1")
     assert get_frame(office)["association"]["names"]["ja"] == "港湾協会"
     start_letter(office, signed="")
     office.add_translation("ja")
-    assert list_officer_values(open_review(site)) == []
+    assert list_officer_values(open_review(office_site)) == []
     assert countersign_as(office, {}) == ("理事長", "李　三郎")
 
 
@@ -95,12 +95,12 @@ def test_line_that_may_be_another_persons_is_not_filled_in(office, signed, line)
     assert countersign_as(office, {**empty, "keeps_originals": "y"}) == ("Chair", "Sam Lee")
 
 
-def test_later_date_is_the_default_and_is_not_copied(site, office):  # noqa: F811
+def test_later_date_is_the_default_and_is_not_copied(office_site, office):
     day = get_today(office) + timedelta(days=12)
     start_letter(office, dated=f"Brussels, {day.day} {day:%B %Y}")
-    review = open_review(site)
-    assert f"{day.day}{day:%B%Y}" in read_preview(site, office)
-    press(site, review, 303, send="1")
+    review = open_review(office_site)
+    assert f"{day.day}{day:%B%Y}" in read_preview(office_site, office)
+    press(office_site, review, 303, send="1")
     assert date.fromisoformat(get_frame(office)["later_date"]) == day
     copy = db.run(
         copy_letter, office.staff, campaign_id=office.letter.campaign_id, letter_id=office.letter.id
@@ -109,9 +109,9 @@ def test_later_date_is_the_default_and_is_not_copied(site, office):  # noqa: F81
 
 
 @pytest.mark.variation
-def test_staff_can_choose_the_day_of_issue(site, office):  # noqa: F811
+def test_staff_can_choose_the_day_of_issue(office_site, office):
     start_letter(office, dated=str(get_today(office) + timedelta(days=12)))
-    press(site, open_review(site), 303, send="1", letter_date="issue")
+    press(office_site, open_review(office_site), 303, send="1", letter_date="issue")
     assert "later_date" not in get_frame(office)
 
 

@@ -12,10 +12,10 @@ from portal.core.actor import system_actor
 from portal.signoffs.models import Visibility
 from portal.signoffs.rounds.closing import cancel_round, close_due_rounds
 from portal.signoffs.rounds.extension import restrict_visibility
-from tests.signoffs.rounds.review_form import read_review_form
-from tests.support.sending.review_page import open_review, press, site  # noqa: F401 - a fixture
+from tests.support.sending.review_page import open_review, press
 from tests.support.sending.sent_rounds import list_rounds
 from tests.support.sending.terms import reopen_review
+from tests.support.signoffs.review_form import read_review_form
 
 pytestmark = pytest.mark.variation
 
@@ -31,39 +31,50 @@ CUSTOM = {
 @pytest.mark.integration
 @pytest.mark.parametrize("rule", [{"threshold": "unanimity"}, CUSTOM], ids=["preset", "custom"])
 @pytest.mark.parametrize("omit_terms", [False, True])
-def test_resent_letter_keeps_its_terms(site, office, rule, omit_terms):  # noqa: F811
+def test_resent_letter_keeps_its_terms(office_site, office, rule, omit_terms):
     deadline = (office.staff.at + timedelta(days=5)).strftime("%Y-%m-%dT%H:%M")
-    press(site, open_review(site), 303, send="1", deadline=deadline, message="Thank you.", **TERMS, **rule)
+    press(
+        office_site,
+        open_review(office_site),
+        303,
+        send="1",
+        deadline=deadline,
+        message="Thank you.",
+        **TERMS,
+        **rule,
+    )
     counts_only = Visibility.counts
     db.run(restrict_visibility, office.staff, round_id=list_rounds(office)[0].id, visibility=counts_only)
-    page = reopen_review(site)
+    page = reopen_review(office_site)
     assert lxml.html.fromstring(page).xpath("//details[@open]/summary[.='Advanced']")
     omitted = {name: [] for name in [*TERMS, *rule]} if omit_terms else {}
-    press(site, page, 303, send="1", note="Stronger.", **omitted)
+    press(office_site, page, 303, send="1", note="Stronger.", **omitted)
     second, first = list_rounds(office)
     assert (second.rule, second.deadline, second.visibility) == (first.rule, first.deadline, counts_only)
     assert set(office.column("SELECT message FROM signature_request")) == {"Thank you."}
 
 
-def test_status_offers_to_extend_or_end_after_a_missed_deadline(site, office):  # noqa: F811
-    status = press(site, open_review(site), 303, send="1")
+def test_status_offers_to_extend_or_end_after_a_missed_deadline(office_site, office):
+    status = press(office_site, open_review(office_site), 303, send="1")
     later = list_rounds(office)[0].deadline + timedelta(days=10)
     with time_machine.travel(later):
-        site.clients.clear()
-        assert "Extend it or end signing" in site.get(office.staff, "/")
+        office_site.clients.clear()
+        assert "Extend it or end signing" in office_site.get(office.staff, "/")
         close_due_rounds(system_actor(later))
-        assert "The deadline passed without a quorum" in site.get(office.staff, status)
-        assert site.client(office.staff).get(f"/drafts/{office.letter.id}/review").location == status
-        assert f'value="{later + timedelta(days=7):%Y-%m-%d}T' in site.get(office.staff, f"{status}/deadline")
-        site.post(office.staff, f"{status}/close", page=status)
+        assert "The deadline passed without a quorum" in office_site.get(office.staff, status)
+        assert office_site.client(office.staff).get(f"/drafts/{office.letter.id}/review").location == status
+        assert f'value="{later + timedelta(days=7):%Y-%m-%d}T' in office_site.get(
+            office.staff, f"{status}/deadline"
+        )
+        office_site.post(office.staff, f"{status}/close", page=status)
     assert list_rounds(office)[0].state == "lapsed"
 
 
 @pytest.mark.integration
-def test_terms_chosen_when_circulating_are_offered_for_the_vote(site, office):  # noqa: F811
+def test_terms_chosen_when_circulating_are_offered_for_the_vote(office_site, office):
     press(
-        site,
-        open_review(site),
+        office_site,
+        open_review(office_site),
         303,
         circulate="1",
         officers_needed="2",
@@ -71,7 +82,7 @@ def test_terms_chosen_when_circulating_are_offered_for_the_vote(site, office):  
         **TERMS,
         **CUSTOM,
     )
-    page = site.get(office.staff, f"/drafts/{office.letter.id}/review")
+    page = office_site.get(office.staff, f"/drafts/{office.letter.id}/review")
     assert "Thank you.</textarea>" not in page
     assert "Your request for comments said: “Thank you.”" in page
     assert set(office.column("SELECT message FROM signature_request")) == {"Thank you."}
@@ -80,63 +91,65 @@ def test_terms_chosen_when_circulating_are_offered_for_the_vote(site, office):  
     assert {name: read_review_form(page)[name][0] for name in expected} == expected
 
 
-def test_deadline_that_is_too_close_is_replaced_with_a_notice(site, office):  # noqa: F811
+def test_deadline_that_is_too_close_is_replaced_with_a_notice(office_site, office):
     office.send(deadline=office.staff.at + timedelta(days=1), message="Sent through the API.")
-    page = reopen_review(site)
+    page = reopen_review(office_site)
     assert "has passed or is too close" in page
     assert "Sent through the API." in page
-    press(site, page, 303, send="1", note="Stronger.")
+    press(office_site, page, 303, send="1", note="Stronger.")
     assert list_rounds(office)[0].deadline > office.staff.at + timedelta(days=12)
 
 
-def test_review_defaults_to_terms_of_previous_round(site, office):  # noqa: F811
+def test_review_defaults_to_terms_of_previous_round(office_site, office):
     view = office.send(rule="unanimity", visibility=Visibility.counts)
     db.run(cancel_round, office.staff, round_id=view.id, reason="Too early.")
-    fields = read_review_form(site.get(office.staff, f"/drafts/{office.letter.id}/review"))
+    fields = read_review_form(office_site.get(office.staff, f"/drafts/{office.letter.id}/review"))
     assert (fields["threshold"], fields["visibility"]) == (["unanimity"], ["counts"])
 
 
 @pytest.mark.integration
-def test_stale_review_page_does_not_revert_terms_chosen_since(site, office):  # noqa: F811
-    stale = open_review(site)
-    press(site, stale, 303, send="1", threshold="unanimity", numbered="y", **TERMS)
+def test_stale_review_page_does_not_revert_terms_chosen_since(office_site, office):
+    stale = open_review(office_site)
+    press(office_site, stale, 303, send="1", threshold="unanimity", numbered="y", **TERMS)
     office.edit("keep", "never raise")
     digest = html.unescape(read_review_form(stale)["shown"][0])
-    error_page = press(site, stale, 409, send="1", shown=digest, visibility="nothing")
+    error_page = press(office_site, stale, 409, send="1", shown=digest, visibility="nothing")
     assert "" not in lxml.html.fromstring(error_page).xpath("//input[@type='checkbox']/@value")
-    press(site, error_page, 303, send="1", note="Stronger.")
+    press(office_site, error_page, 303, send="1", note="Stronger.")
     second, first = list_rounds(office)
     assert (second.rule, second.frame["presentation"]) == (first.rule, first.frame["presentation"])
     assert second.visibility == "nothing"
 
 
 @pytest.mark.parametrize(("fields", "expected"), [({}, "counts"), ({"visibility": []}, "nothing")])
-def test_number_signed_is_the_default_only_on_the_page(site, office, fields, expected):  # noqa: F811
-    press(site, open_review(site), 303, send="1", **fields)
+def test_number_signed_is_the_default_only_on_the_page(office_site, office, fields, expected):
+    press(office_site, open_review(office_site), 303, send="1", **fields)
     assert list_rounds(office)[0].visibility == expected
 
 
 @pytest.mark.parametrize("choice", [{"sign_on": "y"}, {"issuers": "new-青空"}], ids=["link", "issuers"])
-def test_advanced_opens_once_it_holds_a_choice(site, choice):  # noqa: F811
+def test_advanced_opens_once_it_holds_a_choice(office_site, choice):
     (name,) = choice
-    review = open_review(site)
+    review = open_review(office_site)
     assert lxml.html.fromstring(review).xpath("//details[not(@open)]//input[@name=$name]", name=name)
-    review = press(site, review, 200, save_options="1", **choice)
+    review = press(office_site, review, 200, save_options="1", **choice)
     assert lxml.html.fromstring(review).xpath("//details[@open]//input[@name=$name][@checked]", name=name)
 
 
 @pytest.mark.parametrize(
     ("demand_days", "signing_days"), [((30, 10), 7), ((-5, 10), 7), ((2,), 1), ((-5, 60), 14)]
 )
-def test_default_deadline_is_before_the_earliest_future_demand(site, office, demand_days, signing_days):  # noqa: F811
+def test_default_deadline_is_before_the_earliest_future_demand(
+    office_site, office, demand_days, signing_days
+):
     with time_machine.travel(office.staff.at, tick=False):
-        today = date.fromisoformat(read_review_form(open_review(site))["deadline"][0][:10]) - timedelta(
-            weeks=2
-        )
+        today = date.fromisoformat(
+            read_review_form(open_review(office_site))["deadline"][0][:10]
+        ) - timedelta(weeks=2)
         demands = "\n\n".join(
             f"{number}. Reply to us. [by {today + timedelta(days=days)}]"
             for number, days in enumerate(demand_days, 1)
         )
         office.edit("Yours sincerely,", f"{demands}\n\nYours sincerely,")
-        fields = read_review_form(site.get(office.staff, f"/drafts/{office.letter.id}/review"))
+        fields = read_review_form(office_site.get(office.staff, f"/drafts/{office.letter.id}/review"))
     assert fields["deadline"] == [f"{today + timedelta(days=signing_days)}T17:00"]

@@ -9,8 +9,8 @@ from portal import db
 from portal.correspondence.demand_status import extract_demands
 from portal.drafting.imports.reader import import_text
 from portal.drafting.tracked_requests import list_requests, mark_demands
-from tests.signoffs.rounds.review_form import read_review_form
-from tests.support.sending.review_page import open_review, press, site  # noqa: F401 - a fixture
+from tests.support.sending.review_page import open_review, press
+from tests.support.signoffs.review_form import read_review_form
 
 LISTS = (
     "The facts:\n\n1. Fees rose on 1 May 2020. {.list}\n\n"
@@ -21,9 +21,9 @@ REPLY = (1, "Reply by 1 March 2099.", date(2099, 3, 1))
 
 
 @pytest.fixture
-def page(site, office):  # noqa: F811
+def page(office_site, office):
     office.edit("Please keep the fees as they are.", LISTS)
-    return open_review(site)
+    return open_review(office_site)
 
 
 def list_demands(office):
@@ -32,22 +32,28 @@ def list_demands(office):
     return [(demand.number, demand.text["en"], demand.deadline) for demand in demands]
 
 
-def test_sending_confirms_the_guess_and_leaves_the_text_alone(site, office, page):  # noqa: F811
+def test_sending_confirms_the_guess_and_leaves_the_text_alone(office_site, office, page):
     before = office.review().document
     assert list_demands(office) == []
-    press(site, page, 303, send="1")
+    press(office_site, page, 303, send="1")
     assert list_demands(office) == [REPLY, (2, "Freeze the fees.", None), (3, "Meet us.", None)]
     assert office.review().document == before
 
 
 @pytest.mark.integration
-def test_choices_survive_a_revision_and_follow_a_changed_date(site, office, page):  # noqa: F811
+def test_choices_survive_a_revision_and_follow_a_changed_date(office_site, office, page):
     reply, freeze, _meet = read_review_form(page)["track"]
-    press(site, page, 303, send="1", track=[reply, freeze], **{f"due_{freeze}": "2099-06-01"})
+    press(office_site, page, 303, send="1", track=[reply, freeze], **{f"due_{freeze}": "2099-06-01"})
     office.edit("1 March", "2 March")
     office.edit("We ask you to:", "Since then:\n\n1. Traffic has fallen. {.list}\n\nWe ask you to:")
     office.edit("The facts:", "Thank you for your time.\n\nThe facts:")
-    press(site, site.get(office.staff, f"/drafts/{office.letter.id}/review"), 303, send="1", note="Later.")
+    press(
+        office_site,
+        office_site.get(office.staff, f"/drafts/{office.letter.id}/review"),
+        303,
+        send="1",
+        note="Later.",
+    )
     assert list_demands(office) == [
         (1, "Reply by 2 March 2099.", date(2099, 3, 2)),
         (2, "Freeze the fees.", date(2099, 6, 1)),
@@ -55,20 +61,20 @@ def test_choices_survive_a_revision_and_follow_a_changed_date(site, office, page
 
 
 @pytest.mark.variation
-def test_impossible_deadline_is_refused_and_nothing_is_lost(site, office, page):  # noqa: F811
+def test_impossible_deadline_is_refused_and_nothing_is_lost(office_site, office, page):
     key = read_review_form(page)["track"][1]
     for day in ("2020-01-01", "2099-02-30"):
-        again = press(site, page, 422, send="1", track=key, **{f"due_{key}": day})
+        again = press(office_site, page, 422, send="1", track=key, **{f"due_{key}": day})
         assert "a later one for request 2" in again
         assert [read_review_form(again)[name] for name in ("track", f"due_{key}")] == [[key], [day]]
-    press(site, again, 303, send="1", **{f"due_{key}": ""})
+    press(office_site, again, 303, send="1", **{f"due_{key}": ""})
     assert list_demands(office) == [(2, "Freeze the fees.", None)]
 
 
 @pytest.mark.variation
-def test_program_that_omits_the_offer_tracks_nothing(site, office, page):  # noqa: F811
+def test_program_that_omits_the_offer_tracks_nothing(office_site, office, page):
     omitted = {name: [] for name in read_review_form(page) if name.startswith(("track", "due_", "stated_"))}
-    press(site, page, 303, send="1", **omitted)
+    press(office_site, page, 303, send="1", **omitted)
     assert list_demands(office) == []
 
 

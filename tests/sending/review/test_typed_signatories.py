@@ -12,7 +12,7 @@ from portal.campaigns.models import Participation
 from portal.campaigns.participation import invite_members
 from portal.drafting import working_copy
 from portal.letters.preflight import service as preflight
-from tests.support.sending.review_page import open_review, press, site  # noqa: F401 - a fixture
+from tests.support.sending.review_page import open_review, press
 
 NAME = "Withdrawn Wharf Ltd"
 CHECKBOX = 'name="accept_typed_signatories"'
@@ -33,16 +33,16 @@ def invite_and_publish(office):
 
 
 @pytest.mark.variation
-def test_review_sends_typed_signatories_only_when_confirmed(site, office):  # noqa: F811
-    assert CHECKBOX not in open_review(site)
+def test_review_sends_typed_signatories_only_when_confirmed(office_site, office):
+    assert CHECKBOX not in open_review(office_site)
     type_signatories(office)
-    page = open_review(site)
+    page = open_review(office_site)
     assert f"“Acme, Inc. / {NAME}”" in page
-    page = press(site, page, 409, send="1", message="Thank you.")
+    page = press(office_site, page, 409, send="1", message="Thank you.")
     assert CHECKBOX in page
     assert "Thank you." in page
     assert office.column("SELECT id FROM round") == []
-    press(site, page, 303, send="1", accept_typed_signatories="y")
+    press(office_site, page, 303, send="1", accept_typed_signatories="y")
 
 
 @pytest.mark.variation

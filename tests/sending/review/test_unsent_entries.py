@@ -2,16 +2,16 @@
 
 import pytest
 
-from tests.signoffs.rounds.review_form import read_review_form
-from tests.support.sending.review_page import click, open_review, site  # noqa: F401 - a fixture
+from tests.support.sending.review_page import click, open_review
+from tests.support.signoffs.review_form import read_review_form
 
 pytestmark = pytest.mark.variation
 
 
 @pytest.fixture
-def staff(site, office):  # noqa: F811
-    open_review(site)
-    return site.client(office.staff)
+def staff(office_site, office):
+    open_review(office_site)
+    return office_site.client(office.staff)
 
 
 @pytest.fixture

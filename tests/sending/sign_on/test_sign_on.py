@@ -27,10 +27,9 @@ from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.lifecycle import expects_supporters
 from portal.signoffs.sign_on.models import SignOnRequest
 from portal.signoffs.sign_on.supporters import list_supporters
-from tests.application.html_checks import ValidatingClient
-from tests.signoffs.requests.helpers import anonymous_actor
 from tests.signoffs.views.browsing import Page
 from tests.support.sending.sign_on_visitor import DETAILS, Visitor, open_link, read_emails
+from tests.support.signoffs.requests import anonymous_actor
 
 
 def list_states(office):
@@ -39,7 +38,6 @@ def list_states(office):
 
 @pytest.fixture
 def path(app, office):
-    app.test_client_class = ValidatingClient
     return open_link(office)
 
 

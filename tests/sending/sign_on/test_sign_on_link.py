@@ -7,73 +7,75 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.rounds.progress import list_rounds_to_report
 from portal.signoffs.sign_on import links
-from tests.signoffs.rounds.review_form import read_review_form
-from tests.support.sending.review_page import open_review, press, site  # noqa: F401 - a fixture
+from tests.support.sending.review_page import open_review, press
 from tests.support.sending.sign_on_visitor import Visitor, read_emails
+from tests.support.signoffs.review_form import read_review_form
 
 
 def get_link(office):
     return db.read(links.get_link, office.staff, letter_id=office.letter.id)
 
 
-def send_with_link_only(site, office):  # noqa: F811
+def send_with_link_only(site, office):
     review = site.post(office.staff, f"/drafts/{office.letter.id}/signers", sign_on="y").location
     return press(site, site.get(office.staff, review), 303, send="1")
 
 
-def test_letter_with_only_a_link_is_not_said_to_be_sent(site, office):  # noqa: F811
-    status = site.get(office.staff, send_with_link_only(site, office))
+def test_letter_with_only_a_link_is_not_said_to_be_sent(office_site, office):
+    status = office_site.get(office.staff, send_with_link_only(office_site, office))
     assert "Letter opened for signature." in status
     assert "Letter sent for signature." not in status
 
 
 @pytest.mark.variation
-def test_link_is_off_by_default(site, office):  # noqa: F811
-    status = press(site, open_review(site), 303, send="1")
+def test_link_is_off_by_default(office_site, office):
+    status = press(office_site, open_review(office_site), 303, send="1")
     assert get_link(office) is None
-    assert "Sign-on link (off)" in site.get(office.staff, status)
+    assert "Sign-on link (off)" in office_site.get(office.staff, status)
 
 
 @pytest.mark.integration
-def test_review_opens_link_and_offers_the_same_choice_for_a_revision(site, office):  # noqa: F811
-    status = press(site, open_review(site), 303, send="1", sign_on="y", eligibility="Open to ports.")
+def test_review_opens_link_and_offers_the_same_choice_for_a_revision(office_site, office):
+    status = press(
+        office_site, open_review(office_site), 303, send="1", sign_on="y", eligibility="Open to ports."
+    )
     path = get_link(office).path
-    assert f'value="http://localhost:8000{path}"' in site.get(office.staff, status)
-    assert "Open to ports." in Visitor(site.app, path).response.text
+    assert f'value="http://localhost:8000{path}"' in office_site.get(office.staff, status)
+    assert "Open to ports." in Visitor(office_site.app, path).response.text
     office.edit("keep", "never raise")
-    page = site.get(office.staff, f"/drafts/{office.letter.id}/review")
+    page = office_site.get(office.staff, f"/drafts/{office.letter.id}/review")
     fields = read_review_form(page)
     assert (fields["sign_on"], fields["eligibility"]) == (["y"], ["Open to ports."])
-    press(site, page, 303, send="1", note="Stronger.", sign_on=[])
+    press(office_site, page, 303, send="1", note="Stronger.", sign_on=[])
     assert not get_link(office).is_open
 
 
 @pytest.mark.integration
-def test_lapsed_request_is_not_offered_a_link_that_the_revision_closes(site, office):  # noqa: F811
-    press(site, open_review(site), 303, send="1", sign_on="y")
-    visitor = Visitor(site.app, get_link(office).path)
+def test_lapsed_request_is_not_offered_a_link_that_the_revision_closes(office_site, office):
+    press(office_site, open_review(office_site), 303, send="1", sign_on="y")
+    visitor = Visitor(office_site.app, get_link(office).path)
     visitor.ask()
     visitor.confirm()
     office.edit("keep", "never raise")
-    page = site.get(office.staff, f"/drafts/{office.letter.id}/review")
-    press(site, page, 303, send="1", note="Stronger.", sign_on=[])
+    page = office_site.get(office.staff, f"/drafts/{office.letter.id}/review")
+    press(office_site, page, 303, send="1", note="Stronger.", sign_on=[])
     (email,) = read_emails("signoffs/sign_on_lapsed")
     assert "/sign-on/" not in email
 
 
 @pytest.mark.integration
-def test_review_warns_of_lapsing_request_and_replaced_link_is_not_given_out(site, office):  # noqa: F811
-    page = open_review(site)
+def test_review_warns_of_lapsing_request_and_replaced_link_is_not_given_out(office_site, office):
+    page = open_review(office_site)
     assert "will lapse" not in page
-    press(site, page, 303, send="1", sign_on="y")
-    visitor = Visitor(site.app, get_link(office).path)
+    press(office_site, page, 303, send="1", sign_on="y")
+    visitor = Visitor(office_site.app, get_link(office).path)
     visitor.ask()
     visitor.confirm()
     path = db.run(links.replace_link, office.staff, letter_id=office.letter.id).path
     office.edit("keep", "never raise")
-    page = site.get(office.staff, f"/drafts/{office.letter.id}/review")
+    page = office_site.get(office.staff, f"/drafts/{office.letter.id}/review")
     assert "1 unreviewed request to sign will lapse" in page
-    press(site, page, 303, send="1", note="Stronger.")
+    press(office_site, page, 303, send="1", note="Stronger.")
     (email,) = read_emails("signoffs/sign_on_lapsed")
     status = visitor.client.get(visitor.response.request.path).text
     assert "The letter has been revised" in status
@@ -82,56 +84,70 @@ def test_review_warns_of_lapsing_request_and_replaced_link_is_not_given_out(site
 
 
 @pytest.mark.variation
-def test_unchanged_letter_is_sent_again_without_lapsing_or_warning(site, office):  # noqa: F811
-    round_id = press(site, open_review(site), 303, send="1", sign_on="y").rpartition("/")[2]
-    visitor = Visitor(site.app, get_link(office).path)
+def test_unchanged_letter_is_sent_again_without_lapsing_or_warning(office_site, office):
+    round_id = press(office_site, open_review(office_site), 303, send="1", sign_on="y").rpartition("/")[2]
+    visitor = Visitor(office_site.app, get_link(office).path)
     visitor.ask()
     visitor.confirm()
     db.run(cancel_round, office.staff, round_id=round_id, reason="The deadline is wrong.")
-    page = site.get(office.staff, f"/drafts/{office.letter.id}/review")
+    page = office_site.get(office.staff, f"/drafts/{office.letter.id}/review")
     assert "will lapse" not in page
-    press(site, page, 303, send="1")
+    press(office_site, page, 303, send="1")
     assert office.column("SELECT state FROM sign_on_request") == ["pending"]
 
 
-def test_sign_on_page_hides_letter_and_reason_after_round_is_cancelled(site, office):  # noqa: F811
-    round_id = send_with_link_only(site, office).rpartition("/")[2]
+def test_sign_on_page_hides_letter_and_reason_after_round_is_cancelled(office_site, office):
+    round_id = send_with_link_only(office_site, office).rpartition("/")[2]
     db.run(cancel_round, office.staff, round_id=round_id, reason="Second thoughts.")
-    page = Visitor(site.app, get_link(office).path).response.text
+    page = Visitor(office_site.app, get_link(office).path).response.text
     assert "not open for signature at the moment" in page
     assert not any(text in page for text in ("Second thoughts.", "keep the fees"))
 
 
-def test_sign_on_link_is_rejected_at_strict_assurance(site, office):  # noqa: F811
-    page = press(site, open_review(site), 409, send="1", sign_on="y", strict="y", eligibility="Ports only.")
+def test_sign_on_link_is_rejected_at_strict_assurance(office_site, office):
+    page = press(
+        office_site,
+        open_review(office_site),
+        409,
+        send="1",
+        sign_on="y",
+        strict="y",
+        eligibility="Ports only.",
+    )
     assert all(text in page for text in ("not available at the “Strict”", "Ports only."))
     assert not office.column("SELECT id FROM round")
 
 
 @pytest.mark.variation
-def test_letter_without_invited_signers_has_no_minimum(site, office):  # noqa: F811
-    status = send_with_link_only(site, office)
+def test_letter_without_invited_signers_has_no_minimum(office_site, office):
+    status = send_with_link_only(office_site, office)
     view = db.read(signoffs.get_round, office.staff, round_id=status.rpartition("/")[2])
     assert view.rule["condition"] == {"kind": "count", "at_least": 0}
-    page = site.get(office.staff, status)
+    page = office_site.get(office.staff, status)
     assert get_link(office).path in page
     assert "Collecting signatures" in page
-    assert not any(text in page + site.get(office.staff, "/") for text in ("Enough companies", "Quorum met"))
+    assert not any(
+        text in page + office_site.get(office.staff, "/") for text in ("Enough companies", "Quorum met")
+    )
     assert not db.read(list_rounds_to_report, office.staff)
-    assert Visitor(site.app, get_link(office).path).response.status_code == 200
+    assert Visitor(office_site.app, get_link(office).path).response.status_code == 200
 
 
 @pytest.mark.integration
-def test_letter_without_invited_signers_has_a_preview(site, office):  # noqa: F811
-    assert site.client(office.staff).get(f"/drafts/{office.letter.id}/preview.pdf").data.startswith(b"%PDF")
+def test_letter_without_invited_signers_has_a_preview(office_site, office):
+    assert (
+        office_site.client(office.staff)
+        .get(f"/drafts/{office.letter.id}/preview.pdf")
+        .data.startswith(b"%PDF")
+    )
 
 
 @pytest.mark.integration
-def test_status_page_edits_replaces_and_closes_sign_on_link(site, office):  # noqa: F811
+def test_status_page_edits_replaces_and_closes_sign_on_link(office_site, office):
     status = f"/rounds/{office.send().id}"
 
     def post(expected=303, **fields):
-        return site.post(office.staff, f"{status}/sign-on-link", expected, page=status, **fields)
+        return office_site.post(office.staff, f"{status}/sign-on-link", expected, page=status, **fields)
 
     assert "x" * 301 in post(422, do="", eligibility="x" * 301).text
     post(do="", eligibility="Open to ports.", is_public="y")

@@ -19,7 +19,7 @@ from portal.members.registry.service import create_member
 from portal.members.registry.validation import MemberRow
 from portal.members.seats.service import add_seat, end_seat, list_active_seats
 from portal.signoffs.requests.former_signers import settle_replaced
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 
 CONTACT = CompanyPerson("legal@echo.example")
 KANA = CompanyPerson("kana@echo.example", "Kana Mori")

@@ -6,7 +6,7 @@ from portal import db
 from portal.identity.people.service import create_person
 from portal.sending.drafts import list_signers
 from tests.support.scenarios.signers_page import enter_signers, submit_signers
-from tests.support.sending.review_page import click, site  # noqa: F401  # a fixture
+from tests.support.sending.review_page import click
 
 SHEET = """Company,Name,Email,Language
 Alder Ltd,Ida Voss,ida@alder.example,
@@ -16,8 +16,8 @@ Larch Ltd,Di Roy,di@larch.example,"""
 
 
 @pytest.fixture
-def staff(site, office):  # noqa: F811  # the imported fixture
-    return site.client(office.staff)
+def staff(office_site, office):
+    return office_site.client(office.staff)
 
 
 def open_signers(staff, office):

@@ -22,7 +22,6 @@ from tests.api.scenario import create_api_client
 from tests.bench.query_counter import count_queries
 from tests.support.member_import import import_members
 from tests.support.sending.link_visitor import JANE, Visitor, read_mail
-from tests.support.sending.review_page import site  # noqa: F401 - a fixture
 from tests.support.sessions import restore_step_up
 
 
@@ -154,12 +153,12 @@ def test_one_person_signs_for_two_companies_in_one_browser(app, office):
 
 
 @pytest.mark.variation
-def test_review_reports_similar_member_that_was_created_later(site, office):  # noqa: F811
+def test_review_reports_similar_member_that_was_created_later(office_site, office):
     db.run(save_signers, office.staff, letter_id=office.letter.id, signers=[signer_for("Fig Ltd")])
     path = f"/drafts/{office.letter.id}/review"
-    assert "Check the companies" not in site.get(office.staff, path)
+    assert "Check the companies" not in office_site.get(office.staff, path)
     create_member(office, "Fig AB")
-    page = site.get(office.staff, path)
+    page = office_site.get(office.staff, path)
     assert "“Fig Ltd” may be an existing member: Fig AB." in page
     assert '/signers">Check the companies' in page
 
@@ -205,14 +204,14 @@ def test_api_reports_a_participant_that_has_nobody_to_ask(app, office):
 
 
 @pytest.mark.integration
-def test_add_company_asks_about_similar_member_and_reports_result(site, office):  # noqa: F811
+def test_add_company_asks_about_similar_member_and_reports_result(office_site, office):
     status_path = f"/rounds/{office.send([signer_for('Borealis')]).id}"
     acme = office.members["Acme, Inc."]
 
     def add(company, code=303, **fields):
         values = {"company": company, "name": "Kim Vale", "email": JANE, **fields}
-        response = site.post(office.staff, f"{status_path}/signers", code, page=status_path, **values)
-        return response.text if code == 200 else site.get(office.staff, status_path)
+        response = office_site.post(office.staff, f"{status_path}/signers", code, page=status_path, **values)
+        return response.text if code == 200 else office_site.get(office.staff, status_path)
 
     question = add("Acme Oy", 200)
     assert all(f'value="{value}"' in question for value in ("Acme Oy", JANE, acme, "new"))
@@ -221,28 +220,28 @@ def test_add_company_asks_about_similar_member_and_reports_result(site, office):
     assert "Acme AB was added as a new member." in add("Acme AB", asked="Acme AB", answer="new")
 
 
-def test_change_signer_reports_other_uses_of_address_before_sending(site, office):  # noqa: F811
+def test_change_signer_reports_other_uses_of_address_before_sending(office_site, office):
     view = office.send()
     path = f"/rounds/{view.id}/signers/{office.members['Acme, Inc.']}"
     for email, warning in (
         ("YAMADA@aozora.example", "is also the signer for 株式会社青空"),
         ("legal@delta.example", "is the contact address of Delta Ltd"),
     ):
-        assert warning in site.post(office.staff, path, 200, name="Kim Vale", email=email).text
+        assert warning in office_site.post(office.staff, path, 200, name="Kim Vale", email=email).text
     assert read_mail(email) == []
-    site.post(office.staff, path, name="Kim Vale", email=email, checked=email)
+    office_site.post(office.staff, path, name="Kim Vale", email=email, checked=email)
     assert len(read_mail(email)) == 1
 
 
-def test_new_members_get_country_of_association_unless_they_are_added_as_signers(app, site, office):  # noqa: F811
+def test_new_members_get_country_of_association_unless_they_are_added_as_signers(app, office_site, office):
     def set_country(country, code=303):
         fields = {"name_en": "Harbour", "code": "HA", "contact": "office@ha.example", "language": "en"}
         fields |= {"calendar": "western", "order_rule": "alphabetical", "address_en": "1 Quay\nNorway"}
-        site.post(office.staff, "/association/edit", code, country=country, **fields)
+        office_site.post(office.staff, "/association/edit", code, country=country, **fields)
         return db.read(lambda session, _actor: get_default_country(session), office.staff)
 
     assert [set_country("Atlantis", 422), set_country(""), set_country("France")] == ["", "NO", "FR"]
-    assert re.search(r'name="country"[^>]*value="FR"', site.get(office.staff, "/members/new"))
+    assert re.search(r'name="country"[^>]*value="FR"', office_site.get(office.staff, "/members/new"))
     assert office.review("Borealis, Kim Vale, kim@office.example").roll[0].country == ""
     office.send([signer_for("Borealis")])
     db.run(import_members, office.staff, data=b"Company name,Country\nFig,\nOak,SE\nDelta GmbH,")

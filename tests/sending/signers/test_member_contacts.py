@@ -19,7 +19,7 @@ from portal.privacy import data_export, erasure
 from portal.sending.drafts import save_signers, suggest_signers
 from portal.sending.signers import Signer
 from portal.signoffs.requests import service as requests
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 from tests.support.member_import import import_members
 from tests.support.scenarios.voting_site import Site
 from tests.support.sending.link_visitor import JANE, read_mail

@@ -9,7 +9,6 @@ from portal import db
 from portal.sending.drafts import list_signers
 from portal.sending.signer_table import PAGE_SIZE
 from portal.sending.signers import MAX_SIGNERS
-from tests.support.sending.review_page import site  # noqa: F401  # a fixture
 from tests.support.sending.secretary import Secretary
 
 ACME = "Acme, Inc.; Jane Smith; jane@acme.example"
@@ -18,7 +17,7 @@ BUTTONS = {"match", "remove-row", "remove-all", "select-all", "show-page", "upda
 
 
 class TableUser(Secretary):
-    def __init__(self, site):  # noqa: F811  # the fixture's value
+    def __init__(self, site):
         super().__init__(site)
         self.letter_id = site.scenario.letter.id
         self.reopen()
@@ -45,8 +44,8 @@ class TableUser(Secretary):
 
 
 @pytest.fixture
-def user(site):  # noqa: F811  # the imported fixture
-    return TableUser(site)
+def user(office_site):
+    return TableUser(office_site)
 
 
 def upload(text):

@@ -29,7 +29,7 @@ from portal.signoffs.requests.stage import get_stage
 from portal.signoffs.requests.tokens import create_links
 from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.rounds.roll import build_roll
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 from tests.support.scenarios.sign_on_desk import Desk
 from tests.support.scenarios.unticking import FOUR, Unticking
 from tests.support.sending.link_visitor import Visitor

@@ -14,12 +14,10 @@ from portal.people.listing import list_people
 from portal.sending.drafts import list_signers, save_signers
 from portal.sending.signers import Signer
 from portal.signoffs.requests import service as requests
-from tests.support.sending.link_visitor import Visitor, find_last, letter, read_mail, revise
+from tests.support.sending.link_visitor import Visitor, find_last, read_mail, revise
 from tests.support.sending.review_page import click
 from tests.support.sessions import client_for
 from tests.support.signing import read_submission
-
-__all__ = ["letter"]  # fixture
 
 IDA, BO, CY = "ida@acme.example", "bo@acme.example", "cy@lawyers.example"
 

@@ -4,12 +4,9 @@ import pytest
 
 from portal.core.errors import Conflict
 from portal.core.permissions import Role
-from tests.signoffs.requests.helpers import configure
-from tests.support.scenarios.ways_in import COMPANY_ACCEPT, RECORDED, acme
-from tests.support.sending.fixtures import app, office
-from tests.support.sending.link_visitor import JANE, letter, read_mail
-
-__all__ = ["acme", "app", "letter", "office"]  # fixtures
+from tests.support.scenarios.ways_in import COMPANY_ACCEPT, RECORDED
+from tests.support.sending.link_visitor import JANE, read_mail
+from tests.support.signoffs.requests import configure
 
 RIN = "rin@acme.example"
 

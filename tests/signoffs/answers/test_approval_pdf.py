@@ -17,21 +17,18 @@ from portal.letters.issuance import approval
 from portal.letters.pdf.approval import ApprovalDetails
 from portal.letters.pdf.letter import render_text_pdf
 from portal.signoffs.answers import exhibits
-from tests.application.small_app import client_of, submit
-from tests.letters.pdf.form_records import RECORD
-from tests.lib.pdf.poppler import extract_pdf_pages, extract_pdf_text, strip_whitespace
-from tests.signoffs.requests.helpers import configure
+from tests.support.app import client_of, submit
+from tests.support.letters.form_records import RECORD
+from tests.support.pdf.poppler import extract_pdf_pages, extract_pdf_text, strip_whitespace
 from tests.support.pdf_files import make_pdf
-from tests.support.sending.fixtures import app, office
-from tests.support.sending.link_visitor import YAMADA, Visitor, circulate, execute, letter  # noqa: F401 - a fixture
-
-__all__ = ["app", "office"]
+from tests.support.sending.link_visitor import YAMADA, Visitor, circulate, execute
+from tests.support.signoffs.requests import configure
 
 pytestmark = pytest.mark.integration
 
 
 @pytest.fixture
-def case(app, letter):  # noqa: F811
+def case(app, letter):
     """Return the `Office`, with a public exhibit and one for the recipient only."""
     for colour in ("teal", "maroon"):
         Image.new("RGB", (320, 120), colour).save(image := io.BytesIO(), "PNG")
@@ -142,7 +139,7 @@ def test_link_is_told_about_featuring_only_if_a_company_is_featured(app, case):
         assert any("as an example" in text for _label, text in details.terms) == bool(flagships)
 
 
-def test_enclosure_needs_only_a_title_and_a_file_and_states_no_capture_time(app, letter):  # noqa: F811
+def test_enclosure_needs_only_a_title_and_a_file_and_states_no_capture_time(app, letter):
     staff = client_of(app, letter.staff)
     path = f"/campaigns/{letter.letter.campaign_id}/exhibits"
     for _ in range(2):

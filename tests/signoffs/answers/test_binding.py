@@ -25,9 +25,9 @@ from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.rounds.closing import abandon_letter, cancel_round, close_round_if_due
 from portal.signoffs.rounds.frame import digest_frame
 from portal.signoffs.tally import current_signoffs
-from tests.letters.world import open_test_installation
-from tests.signoffs.scenario import AT, DUE, LATER
-from tests.support.scenarios.voting_site import SIGN, open_vote, site  # noqa: F401 - the fixture
+from tests.support.installations import open_test_installation
+from tests.support.scenario import AT, DUE, LATER
+from tests.support.scenarios.voting_site import SIGN, open_vote
 from tests.support.sessions import restore_step_up
 from tests.support.signoffs.email_samples import MAIL
 
@@ -262,8 +262,8 @@ def test_rule_description_hides_other_members_names_from_member(scenario):
 
 
 @pytest.mark.integration
-def test_changed_works_list_is_reported_despite_wrong_password(site):  # noqa: F811
-    from tests.signoffs.scenario import make_submission
+def test_changed_works_list_is_reported_despite_wrong_password(site):
+    from tests.support.scenario import make_submission
 
     round_id = open_vote(site)
     path, signer = f"/rounds/{round_id}/sign", site.member(0)
@@ -282,7 +282,7 @@ def test_changed_works_list_is_reported_despite_wrong_password(site):  # noqa: F
 
 
 @pytest.mark.integration
-def test_vote_pages_show_frozen_addressee_exhibits_and_signatory_order(site, tmp_path):  # noqa: F811
+def test_vote_pages_show_frozen_addressee_exhibits_and_signatory_order(site, tmp_path):
     add_exhibit(site.scenario, tmp_path, "A captured prompt", prompt="a young witch")
     round_id = open_vote(site)
     path = f"/rounds/{round_id}"
@@ -304,7 +304,7 @@ def test_vote_pages_show_frozen_addressee_exhibits_and_signatory_order(site, tmp
     site.post(site.scenario.officers[0], f"{path}/issue", page=path, accept_empty_annex="1")
 
 
-def test_lift_reservation_page_rejects_stale_form_and_shows_new_reply(site):  # noqa: F811
+def test_lift_reservation_page_rejects_stale_form_and_shows_new_reply(site):
     round_id, staff, signer = open_vote(site), site.scenario.staff, site.member(0)
     sign_path = f"/rounds/{round_id}/sign"
     choice = {**SIGN, "decision": "approve_with_reservation", "section": "law", "reservation": "Softer."}
@@ -321,7 +321,7 @@ def test_lift_reservation_page_rejects_stale_form_and_shows_new_reply(site):  # 
 
 
 @pytest.mark.integration
-def test_abandon_button_discards_letter_with_open_vote(site):  # noqa: F811
+def test_abandon_button_discards_letter_with_open_vote(site):
     scenario = site.scenario
     page = f"/drafts/{scenario.letter_id}"
     open_vote(site)

@@ -13,16 +13,15 @@ from portal.signoffs.models import Signoff
 from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.sign_on import supporters
 from portal.signoffs.voiding.service import void_approval
-from tests.signoffs.scenario import AT, CONSENTS, make_answer
+from tests.support.scenario import AT, CONSENTS, make_answer
 
 pytestmark = pytest.mark.both_databases
 UNNAMED = CONSENTS | {"naming": "unnamed", "listing": "withheld"}
 
 
-@pytest.fixture
-def scenario(scenario):
+@pytest.fixture(autouse=True)
+def opened(scenario):
     scenario.open()
-    return scenario
 
 
 def get_naming(scenario):

@@ -14,15 +14,11 @@ from portal.letters import supplements
 from portal.rehearsal.scenario import seal_letter
 from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.rounds.closing import close_round
-from tests.conftest import make_actor
-from tests.lib.pdf.poppler import extract_pdf_text
 from tests.signoffs.views.browsing import Page
-from tests.support.sending.fixtures import app, office
-from tests.support.sending.link_visitor import JANE, Visitor, circulate, execute, letter, read_mail  # noqa: F401 - a fixture
-from tests.support.sending.review_page import site  # noqa: F401 - a fixture
+from tests.support.actors import make_actor
+from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.sending.link_visitor import JANE, Visitor, circulate, execute, read_mail
 from tests.support.sending.signatories import sign
-
-__all__ = ["app", "office"]
 
 DIRK, DANA = "dirk@delta.example", "dana@delta.example"
 LINES = f"ACME, Jane Smith, jane@acme.example\nDelta GmbH, Dirk Roth, {DIRK}\nDelta Ltd, Dana Fox, {DANA}"
@@ -30,7 +26,7 @@ SENTENCE = "The Members include Acme, Inc. (which holds the rights in “Paper M
 
 
 @pytest.fixture
-def case(letter):  # noqa: F811
+def case(letter):
     """Return the `Office`, with a letter that features two of its three members."""
     flagships = [
         {"member": "Acme, Inc.", "works": ["Paper Moon", "Night Ferry"]},
@@ -107,8 +103,8 @@ def test_issued_letter_shows_the_sealed_paragraph_that_the_reader_may_see(app, c
 
 
 @pytest.mark.integration
-def test_recorded_answer_shows_the_sentence_and_covers_typed_titles(site, case):  # noqa: F811
-    view, staff = case.send(LINES), site.client(case.staff)
+def test_recorded_answer_shows_the_sentence_and_covers_typed_titles(office_site, case):
+    view, staff = case.send(LINES), office_site.client(case.staff)
     form = Page(staff, staff.get(f"/rounds/{view.id}/heard/{case.members['Acme, Inc.']}"))
     fields = {"pasted": "Yes.", "naming": "public", "listing": "public", "works_titles": "Sun"}
     with time_machine.travel(timedelta(minutes=2)):

@@ -17,7 +17,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.answers.later_naming import limit_naming
 from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
 from portal.works.dto import ScheduleRow
-from tests.signoffs.scenario import AT, CONSENTS
+from tests.support.scenario import AT, CONSENTS
 
 pytestmark = pytest.mark.both_databases
 

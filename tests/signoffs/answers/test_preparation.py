@@ -12,7 +12,7 @@ from portal.signoffs.answers.answer import Answer
 from portal.signoffs.answers.preparation import get_latest_prepared_answer, prepare_answer
 from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.tally import current_signoffs
-from tests.signoffs.scenario import CONSENTS
+from tests.support.scenario import CONSENTS
 from tests.support.signoffs.preparation import add_colleague, set_two_person_rule
 
 
@@ -110,7 +110,7 @@ def test_prepared_answer_cannot_be_signed_after_works_list_changes(voting):
     set_two_person_rule(voting)
     clerk = add_colleague(voting, Role.manager)
     prepare(voting, clerk)
-    from tests.signoffs.scenario import make_submission
+    from tests.support.scenario import make_submission
 
     voting.submissions[voting.member_ids[0]] = make_submission(7)
     with pytest.raises(Conflict, match="A colleague must prepare"):

@@ -24,15 +24,11 @@ from portal.signoffs.receipts.pdf import render_receipt_pdf
 from portal.signoffs.receipts.pdf_verification import SPECIMENS
 from portal.signoffs.rounds import freezing
 from portal.signoffs.rounds.closing import close_round
-from tests.lib.pdf.poppler import extract_pdf_text
 from tests.support.arguments import make_offline_entry
+from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.sending import sign_on_visitor as sign_on
-from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_visitor import JANE, read_mail, revise
-from tests.support.sending.review_page import site  # noqa: F401 - a fixture
-from tests.support.sending.signatories import list_choices, list_signatories, sign, visit  # noqa: F401 - a fixture
-
-__all__ = ["app", "office"]
+from tests.support.sending.signatories import list_choices, list_signatories, sign
 
 SIGNERS = LetterOptions(signatories=SignatoryStyle.signers)
 FRAME = {"presentation": {"signatories": "signers"}}
@@ -81,7 +77,7 @@ def test_name_and_title_can_be_given_for_english_readers():
     assert (signer["latin_name"], signer["title"]) == ("Ichiro Aoki", {"ja": "社長", "en": "President"})
 
 
-def test_joint_issuer_prints_its_president_and_the_evidence_names_who_acted(app, site, office, visit):  # noqa: F811
+def test_joint_issuer_prints_its_president_and_the_evidence_names_who_acted(app, office_site, office, visit):
     view = office.send(rule="1", issuers=[office.members["Acme, Inc."]])
     jane = visit().press("Approve and sign", title="Counsel", printed_name="Ada Quill")
     assert (jane.status, list_choices(jane, "printed_name")) == (422, ["Ada Quill"])
@@ -96,11 +92,11 @@ def test_joint_issuer_prints_its_president_and_the_evidence_names_who_acted(app,
     answers = db.fetch(tally.current_signoffs, view.id, office.staff.at)
     assert ["Name to print", DECLARED] in summarize_answer(*answers.values(), "en")["evidence"]
     db.run(close_round, office.staff, round_id=view.id)
-    assert "Ada Quill · Name declared by Jane Smith" in site.get(office.staff, f"/rounds/{view.id}")
+    assert "Ada Quill · Name declared by Jane Smith" in office_site.get(office.staff, f"/rounds/{view.id}")
 
 
 @pytest.mark.integration
-def test_name_survives_a_detour_and_is_confirmed_after_a_revision(app, office, visit):  # noqa: F811
+def test_name_survives_a_detour_and_is_confirmed_after_a_revision(app, office, visit):
     office.send(letter_options=SIGNERS)
     jane = visit().press("Ask someone else to sign", **PRESIDENT).enter_code()
     assert DECLARED in jane.open(jane.link).press("Approve and sign", title="Counsel").text
@@ -114,7 +110,7 @@ def test_name_survives_a_detour_and_is_confirmed_after_a_revision(app, office, v
     assert list_signatories(app, office)[0]["signer"]["name"] == "Jane Smith"
 
 
-def test_prepared_answer_offers_its_name_to_the_signer(office, visit):  # noqa: F811
+def test_prepared_answer_offers_its_name_to_the_signer(office, visit):
     view = office.send(letter_options=SIGNERS)
     db.run(
         prepare_answer,
@@ -133,7 +129,7 @@ def test_prepared_answer_offers_its_name_to_the_signer(office, visit):  # noqa: 
 
 
 @pytest.mark.variation
-def test_resubmitted_form_with_another_name_is_not_taken_for_a_repeat(office, visit):  # noqa: F811
+def test_resubmitted_form_with_another_name_is_not_taken_for_a_repeat(office, visit):
     office.send(letter_options=SIGNERS)
     jane = visit().start_session()
     (key,) = list_choices(jane, "key")
@@ -141,19 +137,19 @@ def test_resubmitted_form_with_another_name_is_not_taken_for_a_repeat(office, vi
     assert "a different answer" in jane.press("Approve and sign", key=key, printed_name="Bo Reed").text
 
 
-def test_details_that_name_a_hidden_company_are_omitted(app, office, visit):  # noqa: F811
+def test_details_that_name_a_hidden_company_are_omitted(app, office, visit):
     office.send(letter_options=SIGNERS)
     sign(visit(), printed_name="Ada Quill", printed_title="Chair of 株式会社青空")
     assert "signer" not in list_signatories(app, office)[0]
 
 
 @pytest.mark.variation
-def test_supporter_prints_another_name_that_staff_have_seen(app, site, office):  # noqa: F811
+def test_supporter_prints_another_name_that_staff_have_seen(app, office_site, office):
     visitor = sign_on.Visitor(app, sign_on.open_link(office, letter_options=SIGNERS))
     visitor.ask(422, printed_name="Ada Quill")
     visitor.ask(printed_title="President")
     visitor.confirm()
-    assert "Ada Quill / President" in site.get(
+    assert "Ada Quill / President" in office_site.get(
         office.staff, f"/rounds/{office.column('SELECT id FROM round')[0]}"
     )
     db.run(
@@ -166,12 +162,12 @@ def test_supporter_prints_another_name_that_staff_have_seen(app, site, office): 
     assert "Ada Quill (declared by Mere Parata" in sign_on.read_emails("signoffs/sign_on_accepted")[0]
 
 
-def test_paper_answer_prints_another_name(app, site, office):  # noqa: F811
+def test_paper_answer_prints_another_name(app, office_site, office):
     view = office.send(letter_options=SIGNERS)
     path = app.url_map.bind("").build(
         "signoffs.record", {"round_id": view.id, "member_id": office.members["Acme, Inc."]}
     )
-    assert 'name="printed_name"' in site.get(office.staff, path)
+    assert 'name="printed_name"' in office_site.get(office.staff, path)
     answer = db.run(
         offline.record_offline_answer,
         office.staff,

@@ -8,13 +8,10 @@ from portal import db
 from portal.campaigns.sharing import hide
 from portal.evidence import service as evidence
 from portal.evidence.models import Exhibit
-from tests.application.small_app import client_of
-from tests.signoffs.requests.helpers import configure
-from tests.support.sending.fixtures import app, office
-from tests.support.sending.link_visitor import Visitor, circulate, execute, letter  # noqa: F401 - a fixture
+from tests.support.app import client_of
+from tests.support.sending.link_visitor import Visitor, circulate, execute
 from tests.support.signing import read_submission
-
-__all__ = ["app", "office"]
+from tests.support.signoffs.requests import configure
 
 pytestmark = pytest.mark.integration
 STAGES = ["signing", pytest.param("comments", marks=pytest.mark.variation)]
@@ -39,7 +36,7 @@ def add_exhibit(app, case, number, name, **columns):
 
 
 @pytest.fixture
-def case(app, letter):  # noqa: F811
+def case(app, letter):
     """Return the `Office`, with an enclosure, a capture and an enclosure for the recipient only."""
     add_exhibit(app, letter, 1, "survey", is_enclosure=True)
     add_exhibit(app, letter, 2, "capture")
@@ -103,7 +100,7 @@ def test_company_that_has_left_opens_no_more_than_a_link(app, case):
     assert read_files(jane) == ["survey"]
 
 
-def test_status_offers_to_send_an_exhibit_that_was_added_during_signing(app, letter):  # noqa: F811
+def test_status_offers_to_send_an_exhibit_that_was_added_during_signing(app, letter):
     first, staff = letter.send(), client_of(app, letter.staff)
     assert "Send the current exhibits" not in staff.get(f"/rounds/{first.id}").text
     add_exhibit(app, letter, 1, "survey", is_enclosure=True)

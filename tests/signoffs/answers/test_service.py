@@ -12,8 +12,8 @@ from portal.letters.issuance import service as issuance
 from portal.signoffs.answers.reservations import answer_reservation, lift_reservation
 from portal.signoffs.answers.service import withdraw_signoff
 from portal.signoffs.rounds.closing import close_round, close_round_if_due
-from tests.signoffs.scenario import DEADLINE
 from tests.support.queued_mail import list_mail
+from tests.support.scenario import DEADLINE
 
 pytestmark = pytest.mark.both_databases
 

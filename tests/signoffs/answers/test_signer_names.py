@@ -15,11 +15,8 @@ from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.requests.stage import build_round_stage
 from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
 from tests.support.scenarios.signer_names import ANSWER, SignerNames
-from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_visitor import JANE, Visitor, read_mail, revise
 from tests.support.sessions import client_for
-
-__all__ = ["app", "office"]
 
 NEW = "Jane Smyth"
 

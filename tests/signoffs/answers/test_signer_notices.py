@@ -3,10 +3,7 @@
 import pytest
 
 from portal.signoffs.models import Visibility
-from tests.support.sending.fixtures import app, office
-from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, letter
-
-__all__ = ["app", "letter", "office"]  # fixture
+from tests.support.sending.link_visitor import JANE, YAMADA, Visitor
 
 WHO, HOW_MANY = "Who else has signed?", "How many have signed?"
 

@@ -18,8 +18,8 @@ from portal.signoffs.models import Signoff
 from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.sign_on import supporters
 from portal.signoffs.signed_works.entries import list_entries
-from tests.signoffs.scenario import make_answer
 from tests.support.disclosure import HIDDEN, Campaign
+from tests.support.scenario import make_answer
 
 LOGO = {"file": digest_of("logo"), "drawn": digest_of("drawn"), "width": 480, "height": 160}
 

@@ -3,17 +3,12 @@
 import lxml.html
 
 from portal.signoffs import consents
-from tests.signoffs.conftest import make_scenario  # noqa: F401 - a fixture
 from tests.signoffs.views.browsing import open_link
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.corrections import change_recipient
 from tests.support.scenarios.link_signer import request_signer
 from tests.support.sending import sign_on_visitor
-from tests.support.sending.fixtures import app, office
 
-__all__ = ["app", "office"]
-
-site = voting_site.site  # the fixture
 ADDRESS = "as may the recipient’s title and postal address"
 
 

@@ -26,15 +26,11 @@ from portal.signoffs.corrections import service as corrections
 from portal.signoffs.rounds import progress
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 from tests.support.scenarios.corrections import change_recipient
 from tests.support.scenarios.shared_draft import read_form
-from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_visitor import JANE, read_mail
 from tests.support.sending.mail_server import enter_server
-from tests.support.sending.review_page import site  # noqa: F401 - a fixture
-
-__all__ = ["app", "office"]
 
 pytestmark = pytest.mark.both_databases
 
@@ -42,7 +38,7 @@ pytestmark = pytest.mark.both_databases
 class Vote:
     """An open vote of two companies on a letter that has a typo."""
 
-    def __init__(self, site, days=7, **terms):  # noqa: F811
+    def __init__(self, site, days=7, **terms):
         self.site, self.office, self.staff = site, site.scenario, site.scenario.staff
         self.office.edit("fees as they are", "feees as they are for 14 days")
         self.id = self.office.send(deadline=self.staff.at + timedelta(days=days), **terms).id
@@ -94,8 +90,8 @@ class Vote:
 
 
 @pytest.fixture
-def vote(site):  # noqa: F811
-    return Vote(site, rule="unanimity")
+def vote(office_site):
+    return Vote(office_site, rule="unanimity")
 
 
 @pytest.mark.variation
@@ -161,8 +157,8 @@ def test_correction_is_rejected_unless_confirmed_as_displayed(vote):
     assert vote.office.column("SELECT id FROM correction") == []
 
 
-def test_deadline_is_extended_to_cover_the_objection_period(site):  # noqa: F811
-    vote = Vote(site, days=1)
+def test_deadline_is_extended_to_cover_the_objection_period(office_site):
+    vote = Vote(office_site, days=1)
     assert "The deadline will be extended" in vote.edit("feees", "fees").text
     vote.submit(422, extend="")
     vote.submit()
@@ -191,36 +187,36 @@ def test_staff_choose_the_objection_period_and_see_who_must_sign_again(vote):
 
 
 @pytest.mark.integration
-def test_counsel_can_shorten_the_period_but_cannot_extend_the_deadline(site):  # noqa: F811
-    vote = Vote(site, days=1)
+def test_counsel_can_shorten_the_period_but_cannot_extend_the_deadline(office_site):
+    vote = Vote(office_site, days=1)
     counsel, page = vote.add_user(None, Role.counsel), f"{vote.path}/correction"
     vote.edit("feees", "fees")
     vote.submit()
-    accepted = re.findall(r'name="accepted" value="(\w+)"', site.get(counsel, page))
-    site.post(counsel, f"{page}/confirm", 422, page=page, accepted=accepted, extend="y")
-    site.post(counsel, f"{page}/confirm", page=page, accepted=accepted, hours="3")
+    accepted = re.findall(r'name="accepted" value="(\w+)"', office_site.get(counsel, page))
+    office_site.post(counsel, f"{page}/confirm", 422, page=page, accepted=accepted, extend="y")
+    office_site.post(counsel, f"{page}/confirm", page=page, accepted=accepted, hours="3")
 
 
 @pytest.mark.integration
-def test_edit_of_approved_letter_is_saved_and_leads_to_reopening(site):  # noqa: F811
-    vote = Vote(site, rule="unanimity", pause_at_deadline=True)
+def test_edit_of_approved_letter_is_saved_and_leads_to_reopening(office_site):
+    vote = Vote(office_site, rule="unanimity", pause_at_deadline=True)
     vote.sign(0)
     vote.sign(1)
-    site.post(vote.staff, f"{vote.path}/close", page=vote.path)
+    office_site.post(vote.staff, f"{vote.path}/close", page=vote.path)
     assert "no changes to send" in vote.edit("feees", "feees").text
     counsel = vote.add_user(None, Role.counsel)
     assert "Ask a letter manager to reopen signing" in vote.edit("feees", "fees", counsel).text
     assert "To apply the changes, reopen signing." in vote.get()
     page = vote.edit("fees", "fees")
     (form,) = lxml.html.fromstring(page.text).xpath("//form[.//*[@name='deadline']]")
-    back = site.client(vote.staff).post(
+    back = office_site.client(vote.staff).post(
         page.request.full_path, data=dict(form.form_values()), follow_redirects=True
     )
     assert "Propose correction" in back.text
 
 
 @pytest.mark.parametrize("is_closed", [pytest.param(False, marks=pytest.mark.variation), True])
-def test_common_typos_lead_to_the_correction_page(site, is_closed):  # noqa: F811
+def test_common_typos_lead_to_the_correction_page(office_site, is_closed):
     sentence = (
         "Authors {} artists hear {} us that {} office {} reply {} days, {} delay, in {}. "
         "A note {} you is better {} silence, so send your {} today and {} call."
@@ -231,17 +227,17 @@ def test_common_typos_lead_to_the_correction_page(site, is_closed):  # noqa: F81
     intended = sentence.format(
         *["and", "from", "the", "should", "within", "without", "February", "from", "than", "form", "then"]
     )
-    site.scenario.edit("Please keep", f"{written} Please keep")
-    vote = Vote(site, rule="unanimity", pause_at_deadline=True)
+    office_site.scenario.edit("Please keep", f"{written} Please keep")
+    vote = Vote(office_site, rule="unanimity", pause_at_deadline=True)
     vote.sign(0)
     vote.sign(1)
     if is_closed:
-        site.post(vote.staff, f"{vote.path}/close", page=vote.path)
+        office_site.post(vote.staff, f"{vote.path}/close", page=vote.path)
     page = vote.edit(written, intended)
     if is_closed:
         (form,) = lxml.html.fromstring(page.text).xpath("//form[.//*[@name='deadline']]")
         data = dict(form.form_values())
-        page = site.client(vote.staff).post(page.request.full_path, data=data, follow_redirects=True)
+        page = office_site.client(vote.staff).post(page.request.full_path, data=data, follow_redirects=True)
     assert page.request.path == f"{vote.draft}/edited"
     assert "2 signatures will be kept" in page.text
     vote.submit()
@@ -349,14 +345,14 @@ def submit_editor(vote, page, **changes):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("method", ["typed", "exported file", "own file"])
-def test_name_greeting_and_address_are_corrected_together(site, method):  # noqa: F811
-    office, address = site.scenario, {"en": ["113 Queen Street", "Auckland 1010"]}
+def test_name_greeting_and_address_are_corrected_together(office_site, method):
+    office, address = office_site.scenario, {"en": ["113 Queen Street", "Auckland 1010"]}
     details = {"names": {"en": "Screen Agency"}, "person": {"en": "Mr. Stephen Clark"}, "address": address}
     change_recipient(office.staff, office.letter.campaign_id, **details)
     office.edit("Dear Minister", "Dear Mr. Clark")
-    vote = Vote(site, rule="unanimity")
+    vote = Vote(office_site, rule="unanimity")
     vote.sign(0)
-    page = site.get(vote.staff, f"{vote.draft}/edit")
+    page = office_site.get(vote.staff, f"{vote.draft}/edit")
     if method == "own file":
         text = (
             "Mr. Stephen Clarke\nScreen Agency\n131 Queen Street\nAuckland 1010\nNew Zealand\n\nRe: Harbour fees\n\n"
@@ -366,8 +362,10 @@ def test_name_greeting_and_address_are_corrected_together(site, method):  # noqa
         assert "will not change" not in page
         page, typed = submit_editor(vote, page), {}
     elif method == "exported file":
-        url, values = read_form(site.client(vote.staff).get(f"{vote.draft}/edit"), "Download Word file")
-        exported = site.client(vote.staff).post(url, data=values).data
+        url, values = read_form(
+            office_site.client(vote.staff).get(f"{vote.draft}/edit"), "Download Word file"
+        )
+        exported = office_site.client(vote.staff).post(url, data=values).data
         file = io.BytesIO()
         with ZipFile(io.BytesIO(exported)) as source, ZipFile(file, "w") as target:
             for name in source.namelist():
@@ -401,13 +399,13 @@ def test_name_greeting_and_address_are_corrected_together(site, method):  # noqa
     ("person", "is_reported"),
     [("Mr. Stephen Clarke", True), ("Ms. Ruth Adler", True), ("Mr. Steven Clark", False)],
 )
-def test_greeting_with_the_old_name_is_pointed_out(site, person, is_reported):  # noqa: F811
-    office = site.scenario
+def test_greeting_with_the_old_name_is_pointed_out(office_site, person, is_reported):
+    office = office_site.scenario
     details = {"names": {"en": "Screen Agency"}, "person": {"en": "Mr. Stephen Clark"}}
     change_recipient(office.staff, office.letter.campaign_id, **details)
     office.edit("Dear Minister", "Dear Mr. Clark")
-    vote = Vote(site, rule="unanimity")
-    page = site.get(vote.staff, f"{vote.draft}/edit")
+    vote = Vote(office_site, rule="unanimity")
+    page = office_site.get(vote.staff, f"{vote.draft}/edit")
     page = submit_editor(vote, page, block_en=f"{person}\nScreen Agency", **{"continue": "yes"})
     assert ("still begins “Dear Mr. Clark,”" in page) == is_reported
 

@@ -3,19 +3,15 @@
 from portal import db
 from tests.support.scenarios.corrections import HOUR, change_recipient, correct_address
 from tests.support.scenarios.sign_on_desk import Desk
-from tests.support.sending.fixtures import app, office
-from tests.support.sending.review_page import site  # noqa: F401 - a fixture
-
-__all__ = ["app", "office"]
 
 
-def test_waiting_recipient_only_request_is_named_and_lapses(site):  # noqa: F811
-    office = site.scenario
+def test_waiting_recipient_only_request_is_named_and_lapses(office_site):
+    office = office_site.scenario
     change_recipient(office.staff, office.letter.campaign_id, address={"en": ["1 Quay Street"]})
     desk = Desk(office)
     [quiet], [loud] = desk.ask("Quiet Poets", naming="addressee"), desk.ask("Loud Poets")
     change_recipient(office.staff, office.letter.campaign_id, address={"en": ["2 Quay Street"]})
-    page = site.get(office.staff, f"/drafts/{office.letter.id}/edited?as=correction")
+    page = office_site.get(office.staff, f"/drafts/{office.letter.id}/edited?as=correction")
     assert "Quiet Poets" in page
     assert "Loud Poets" not in page
     db.run(correct_address, office.staff, colleague=office.staff, round_id=desk.round.id, window=HOUR)

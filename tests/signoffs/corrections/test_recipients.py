@@ -22,9 +22,9 @@ from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.rounds import frame
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.sign_on import supporters
-from tests.letters.world import open_test_installation
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
-from tests.signoffs.scenario import AT, BOTH_LEVELS, CONSENTS, make_answer
+from tests.support.installations import open_test_installation
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.scenario import AT, BOTH_LEVELS, CONSENTS, make_answer
 from tests.support.scenarios.corrections import (
     WINDOW,
     change_recipient,

@@ -3,7 +3,7 @@
 import pytest
 
 from portal.signoffs.corrections.classifier import find_flagged_changes
-from tests.drafting.letters import ENGLISH, import_document
+from tests.support.drafting.letters import ENGLISH, import_document
 
 
 @pytest.mark.parametrize(

@@ -14,17 +14,14 @@ from portal.members.invitations.officers import list_invited_officers, remind_in
 from portal.members.invitations.service import invite_person
 from portal.members.seats import service as seats
 from portal.signoffs.rounds.closing import close_round
-from tests.application.small_app import client_of
-from tests.conftest import make_actor
-from tests.signoffs.requests.helpers import configure
 from tests.signoffs.views.browsing import Page
+from tests.support.actors import make_actor
+from tests.support.app import client_of
 from tests.support.scenarios.office import ROLES
-from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_visitor import JANE, Visitor, circulate, read_mail
 from tests.support.sessions import client_for
+from tests.support.signoffs.requests import configure
 from tests.support.stubs import replace_function
-
-__all__ = ["app", "office"]
 
 
 def add_seat(office, role, member_id=None):

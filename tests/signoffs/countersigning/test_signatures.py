@@ -17,18 +17,13 @@ from portal.ops.backup.file_refs import list_required_digests
 from portal.privacy.data_export import export_personal_data
 from portal.signoffs.countersigning import signatures
 from portal.signoffs.models import Countersignature
-from tests.letters.world import open_test_installation
+from tests.support.installations import open_test_installation
 from tests.support.letters.countersigning import sign_and_issue
 
 
 @pytest.fixture
 def installation(tmp_path):
     return open_test_installation(tmp_path / "installation")
-
-
-@pytest.fixture
-def scenario(database, make_scenario):
-    return make_scenario()
 
 
 def draw(background="white", ink="navy", size=(1600, 900)):

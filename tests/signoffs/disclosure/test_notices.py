@@ -17,8 +17,8 @@ from portal.signoffs.models import Visibility
 from portal.signoffs.rounds.queries import get_roll
 from portal.works.models import TitleIndex
 from portal.works.submissions import title_index
-from tests.application.small_app import client_of, small_app
 from tests.bench.query_counter import count_queries
+from tests.support.app import client_of
 from tests.support.disclosure import Campaign
 
 TITLES = ("X", "Up", "Éa!", "R&D", "Ｔｏｍ & Jerry", "Starfall Odyssey", "海", "ｶﾞﾝﾊﾞﾚ", "星降る夜の物語と海")
@@ -42,9 +42,8 @@ def test_title_index_migration_hash_matches_current_code():
 
 
 @pytest.fixture
-def campaign(tmp_path, database):
-    with small_app(tmp_path, database) as app:
-        yield Campaign(app)
+def campaign(app):
+    return Campaign(app)
 
 
 @pytest.mark.integration

@@ -10,7 +10,7 @@ from hashlib import sha256
 from itertools import count
 from time import perf_counter
 
-from tests.conftest import ROOT
+from portal.config.settings import ROOT
 
 RECORDS_PATH = ROOT / "var" / "soak" / "histories.jsonl"
 TARGET_HISTORIES, BATCH_COUNT = 2_000, 100

@@ -16,13 +16,13 @@ from portal.letters.issuance import service as issuance
 from portal.signoffs.answers import preparation
 from portal.signoffs.answers import service as answers
 from portal.signoffs.rounds import freezing
-from tests.letters.world import open_test_installation
 from tests.signoffs.histories import soak
 from tests.signoffs.histories.base import make_world
 from tests.signoffs.histories.machine import CampaignStateMachine
 from tests.signoffs.histories.setup_steps import STEPS
 from tests.signoffs.histories.strategies import FULL_APPROVAL, SIMPLE
 from tests.signoffs.histories.vote import AnswerContent
+from tests.support.installations import open_test_installation
 from tests.support.tiers import SOAK
 
 pytestmark = [pytest.mark.variation, pytest.mark.undisturbed]

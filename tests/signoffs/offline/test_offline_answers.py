@@ -21,25 +21,21 @@ from portal.signoffs.offline.service import record_confirmed_answer
 from portal.signoffs.requests import service as requests
 from portal.web.jinja.filters import get_user_timezone
 from tests.support.scenarios.office import LETTER
-from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, read_mail
-from tests.support.sending.review_page import site  # noqa: F401 - a fixture
-
-__all__ = ["app", "office"]
 
 pytestmark = pytest.mark.integration
 BRIAN, ORLA = "brian@boyne.example", "orla@boyne.example"
 
 
 @pytest.fixture
-def record(site, office):  # noqa: F811
+def record(office_site, office):
     def post(view, member_id, suffix="", status=303, **fields):
-        with site.app.test_request_context():
+        with office_site.app.test_request_context():
             now = datetime.now(UTC).astimezone(get_user_timezone())
         fields |= {"name": "Orla Byrne", "office": "Director", "channel": "mail", "at": f"{now:%FT%T}"}
         fields |= {"decision": "approve", "text": "y", "mandate": "y", "naming": "addressee"}
         path = f"/rounds/{view.id}/heard/{member_id}{suffix}"
-        return site.post(office.staff, path, status, files=(io.BytesIO(b"Yes."), "note.txt"), **fields)
+        return office_site.post(office.staff, path, status, files=(io.BytesIO(b"Yes."), "note.txt"), **fields)
 
     return post
 
@@ -52,7 +48,7 @@ def get_receipt_path(view, member_id):
     return f"/signoffs/{max(one.id for one in db.fetch(list_round_signoffs, view, member_id))}"
 
 
-def test_notices_go_to_the_current_signer_with_a_personal_link(app, site, office, record):  # noqa: F811
+def test_notices_go_to_the_current_signer_with_a_personal_link(app, office_site, office, record):
     office.send(f"Boyne, Brian Daly, {BRIAN}")
     boyne, imported = find_member(office, BRIAN), import_text(LETTER, markdown=True)
     addressee = {"names": {"en": "Port"}}
@@ -68,7 +64,9 @@ def test_notices_go_to_the_current_signer_with_a_personal_link(app, site, office
         assert "/signoffs/" not in notice.replace(f"?next={receipt}", "")
         assert "/rounds/" not in notice
     target = {"round_id": view.id, "signoff_id": receipt.rpartition("/")[2]}
-    site.post(office.staff, app.url_map.bind("").build("signoffs.void", target), reason="No authority.")
+    office_site.post(
+        office.staff, app.url_map.bind("").build("signoffs.void", target), reason="No authority."
+    )
     assert "voided" in read_mail(ORLA)[-1]
     assert "/sign/" in read_mail(ORLA)[-1]
     assert read_mail(BRIAN) == before
@@ -85,32 +83,32 @@ def test_answer_is_confirmed_after_a_change_of_signer(app, office, record):
     assert Visitor(app, ORLA).start_session().page.xpath("//a[@href=$path]", path=receipt)
 
 
-def test_only_a_lone_staff_user_confirms_in_one_step(site, office, record):  # noqa: F811
+def test_only_a_lone_staff_user_confirms_in_one_step(office_site, office, record):
     view, acme = office.send(), office.members["Acme, Inc."]
     path = f"/rounds/{view.id}/heard/{acme}"
-    assert 'name="confirm" value="y"' in site.get(office.staff, path)
+    assert 'name="confirm" value="y"' in office_site.get(office.staff, path)
     entry = SimpleNamespace(round_id=view.id, member_id=acme)
     with pytest.raises(StepUpRequiredError):
         db.run(record_confirmed_answer, replace(office.staff, proof=None), entry, files=None)
     system = system_actor(office.staff.at)
     person = db.run(create_person, system, email="kim@ha.example", name="Kim Roe", language="en")
     db.run(add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
-    assert 'name="confirm"' not in site.get(office.staff, path)
+    assert 'name="confirm"' not in office_site.get(office.staff, path)
     assert "Ask a colleague" in record(view, acme, status=422, confirm="y").text
     assert office.column("SELECT id FROM heard_answer") == []
 
 
-def test_unconfirmed_answer_is_shown_on_status_at_closing_and_to_the_officer(site, office, record):  # noqa: F811
+def test_unconfirmed_answer_is_shown_on_status_at_closing_and_to_the_officer(office_site, office, record):
     view = office.send(rule="1/2")
     status = f"/rounds/{view.id}"
     record(view, find_member(office, YAMADA), confirm="y")
     entry = record(view, office.members["Acme, Inc."]).location
-    page = lxml.html.fromstring(site.get(office.staff, status))
+    page = lxml.html.fromstring(office_site.get(office.staff, status))
     assert "Recorded, not confirmed" in page.text_content()
     assert page.xpath("//a[@href=$entry][not(ancestor::details)]", entry=entry)
     assert page.xpath("//form[contains(@action, '/close')]//a[@href=$entry]", entry=entry)
-    site.post(office.staff, f"{status}/close", page=status)
-    page = lxml.html.fromstring(site.get(office.staff, status))
+    office_site.post(office.staff, f"{status}/close", page=status)
+    page = lxml.html.fromstring(office_site.get(office.staff, status))
     summary = page.get_element_by_id("letter-contents").text_content()
     assert "recorded but not confirmedAcme, Inc." in summary
     assert "without a current answer" not in summary

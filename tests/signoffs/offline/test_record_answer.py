@@ -16,21 +16,17 @@ from portal.signoffs.signed_works.signing_list import parse_titles
 from portal.works.formats.doubts import UNANSWERED
 from tests.signoffs.views.browsing import Page, answer_questions, read_questions
 from tests.support.scenarios.office import LINES
-from tests.support.sending.fixtures import app, office
-from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, letter, read_mail, revise  # noqa: F401 - a fixture
-from tests.support.sending.review_page import site  # noqa: F401 - a fixture
+from tests.support.sending.link_visitor import JANE, Visitor, read_mail, revise
 from tests.support.sending.signatories import list_signatories
 from tests.support.sending.staff_colleague import ACME, KIM, ORLA, add_colleague
-
-__all__ = ["app", "office"]
 
 pytestmark = pytest.mark.integration
 APPROVE, EMAIL = "Record approval and authority to send", "Yes, add us. <b>Jane</b>"
 
 
 @pytest.fixture
-def staff(site, office):  # noqa: F811
-    return site.client(office.staff)
+def staff(office_site, office):
+    return office_site.client(office.staff)
 
 
 def send(office, **changes):
@@ -62,7 +58,7 @@ def open_receipt(office, view, page):
     return page.open(f"/signoffs/{get_answer(office, view).id}")
 
 
-def test_emailed_yes_takes_one_short_form_and_a_colleague_confirms_it(site, office, staff):  # noqa: F811
+def test_emailed_yes_takes_one_short_form_and_a_colleague_confirms_it(office_site, office, staff):
     view, colleague = send(office), add_colleague(office)
     form = open_form(staff, view)
     assert count_visible_words(form) <= 120
@@ -75,7 +71,7 @@ def test_emailed_yes_takes_one_short_form_and_a_colleague_confirms_it(site, offi
     assert f'href="/rounds/{view.id}/heard"' in staff.get(f"/rounds/{view.id}").text
 
     (link,) = re.findall(r"/heard/\w+", read_mail(KIM)[-1])
-    evidence = Page(site.client(colleague), site.client(colleague).get(link))
+    evidence = Page(office_site.client(colleague), office_site.client(colleague).get(link))
     assert EMAIL in evidence.text
     evidence.press("Confirm answer")
     answer = get_answer(office, view)
@@ -93,7 +89,7 @@ def test_naming_must_be_chosen(office, staff):
     assert get_answer(office, view).consents.naming == "unnamed"
 
 
-def test_listing_must_be_chosen_if_there_is_a_list(letter, staff):  # noqa: F811
+def test_listing_must_be_chosen_if_there_is_a_list(letter, staff):
     view = send(letter)
     add_colleague(letter)
     form = open_form(staff, view)
@@ -150,13 +146,13 @@ def test_company_changes_its_naming_by_signing(app, office, staff):
     assert get_answer(office, view).consents.naming == "unnamed"
 
 
-def test_company_keeps_its_name_off_the_letter_after_signing_has_closed(app, site, office, staff):  # noqa: F811
+def test_company_keeps_its_name_off_the_letter_after_signing_has_closed(app, office_site, office, staff):
     view = office.send(f"ACME, Jane Smith, {JANE}\nBoyne, Orla Byrne, {ORLA}", rule="1/2")
     Visitor(app, ORLA).sign()
     open_form(staff, view).press(APPROVE, office="Counsel", pasted=EMAIL, naming="public")
     assert "select “Make our name more private”" in " ".join(read_mail(JANE)[-1].split())
     jane = Visitor(app)
-    site.post(office.staff, f"/rounds/{view.id}/close", page=f"/rounds/{view.id}")
+    office_site.post(office.staff, f"/rounds/{view.id}/close", page=f"/rounds/{view.id}")
     assert office.column("SELECT state FROM round") == ["carried"]
     assert len(list_signatories(app, office)) == 2
     jane.start_session().follow("Make our name more private")
@@ -171,7 +167,7 @@ def test_company_keeps_its_name_off_the_letter_after_signing_has_closed(app, sit
     ]
 
 
-def test_titles_are_recorded_with_the_answer_or_not_at_all(letter, staff):  # noqa: F811
+def test_titles_are_recorded_with_the_answer_or_not_at_all(letter, staff):
     view = send(letter)
     add_colleague(letter)
     page = open_form(staff, view).press(APPROVE, naming="public", works_titles="1. Sun\n2. Moon\netc.")
@@ -185,7 +181,7 @@ def test_titles_are_recorded_with_the_answer_or_not_at_all(letter, staff):  # no
         assert page.press(APPROVE, pasted=EMAIL).html.xpath("//main//li/bdi/text()") == ["Sun", "Moon"]
 
 
-def test_staff_list_a_marked_line_only_if_the_company_said_so(letter, staff):  # noqa: F811
+def test_staff_list_a_marked_line_only_if_the_company_said_so(letter, staff):
     view = send(letter)
     add_colleague(letter)
     fields = {"naming": "public", "listing": "public", "pasted": EMAIL}
@@ -197,7 +193,7 @@ def test_staff_list_a_marked_line_only_if_the_company_said_so(letter, staff):  #
     assert page.press(APPROVE, **answers).html.xpath("//main//li/bdi/text()") == ["Sun (confidential)"]
 
 
-def test_titles_extend_a_list_from_staff_unless_the_page_is_stale(app, letter, staff):  # noqa: F811
+def test_titles_extend_a_list_from_staff_unless_the_page_is_stale(app, letter, staff):
     view = send(letter)
     form, stale = open_form(staff, view), open_form(staff, view)
     fields = {"pasted": EMAIL, "naming": "public", "listing": "public"}
@@ -209,13 +205,13 @@ def test_titles_extend_a_list_from_staff_unless_the_page_is_stale(app, letter, s
     assert get_answer(letter, view).works == 3
 
 
-def test_approved_letter_leads_to_reopening_and_keeps_a_typed_form(app, site, office, staff):  # noqa: F811
+def test_approved_letter_leads_to_reopening_and_keeps_a_typed_form(app, office_site, office, staff):
     view = office.send(
         f"ACME, Jane Smith, {JANE}\nBoyne, Orla Byrne, {ORLA}", rule="1/2", pause_at_deadline=True
     )
     Visitor(app, ORLA).sign()
     form = open_form(staff, view)
-    site.post(office.staff, f"/rounds/{view.id}/close", page=f"/rounds/{view.id}")
+    office_site.post(office.staff, f"/rounds/{view.id}/close", page=f"/rounds/{view.id}")
     late = form.press(APPROVE, office="Counsel", pasted=EMAIL, naming="public")
     assert (late.status, late.value("pasted").strip()) == (422, EMAIL)
     reopening = form.open(form.path)
@@ -236,7 +232,7 @@ def test_job_title_is_optional_and_corrections_are_asked_in_plain_view(office, s
 
 
 @pytest.mark.parametrize("by_staff", [False, True])
-def test_yes_with_titles_to_follow_makes_no_listing_choice(app, letter, staff, by_staff):  # noqa: F811
+def test_yes_with_titles_to_follow_makes_no_listing_choice(app, letter, staff, by_staff):
     view, fields = send(letter), {"pasted": EMAIL, "naming": "public", "typos": "yes"}
     form = open_form(staff, view)
     form.press(APPROVE, **fields)
@@ -256,7 +252,7 @@ def test_yes_with_titles_to_follow_makes_no_listing_choice(app, letter, staff, b
     assert (answer.works, answer.consents.listing) == (2, "public")
 
 
-def test_later_silence_keeps_the_choice_to_withhold_works(letter, staff):  # noqa: F811
+def test_later_silence_keeps_the_choice_to_withhold_works(letter, staff):
     view = send(letter)
     form = open_form(staff, view)
     form.press(APPROVE, pasted=EMAIL, listing="withheld", typos="yes")
@@ -268,7 +264,7 @@ def test_later_silence_keeps_the_choice_to_withhold_works(letter, staff):  # noq
     assert "earlier choice Listing of works Nobody" in form.open(form.path).text
 
 
-def test_titles_are_secret_until_a_listing_is_chosen(letter, staff):  # noqa: F811
+def test_titles_are_secret_until_a_listing_is_chosen(letter, staff):
     view = send(letter)
     open_form(staff, view).press(APPROVE, pasted=EMAIL, naming="public")
     company = {"campaign_id": view.campaign_id, "member_id": letter.members[ACME]}
@@ -277,7 +273,7 @@ def test_titles_are_secret_until_a_listing_is_chosen(letter, staff):  # noqa: F8
     assert [term.text for term in secret] == ["Paper Moon"]
 
 
-def test_list_that_follows_a_yes_leads_to_a_prefilled_form(letter, staff):  # noqa: F811
+def test_list_that_follows_a_yes_leads_to_a_prefilled_form(letter, staff):
     view = send(letter)
     form = open_form(staff, view)
     form.press(APPROVE, pasted=EMAIL, naming="addressee", typos="yes")

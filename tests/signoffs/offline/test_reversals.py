@@ -12,12 +12,12 @@ from portal.notifications.models import Message, MessageState
 from portal.signoffs.answers import reversals
 from portal.signoffs.requests.privacy import erase_signer
 from portal.signoffs.voiding.service import review_approvals, void_approval
-from tests.application.small_app import client_of
-from tests.signoffs.requests.helpers import EMAIL, open_vote, send_request
-from tests.signoffs.scenario import CONSENTS, start_of_minute
+from tests.support.app import client_of
+from tests.support.scenario import CONSENTS, start_of_minute
 from tests.support.scenarios import corrections
 from tests.support.scenarios.offline_answers import LATER, MemoryFileStore, add_user, confirm, record_answer
 from tests.support.sending.link_visitor import read_mail
+from tests.support.signoffs.requests import EMAIL, open_vote, send_request
 
 OTHER = "desk@association.example"
 

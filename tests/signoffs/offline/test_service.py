@@ -39,7 +39,7 @@ from portal.signoffs.signed_works.earlier_lists import provide_list
 from portal.signoffs.signed_works.entries import list_entries
 from portal.signoffs.tally import list_signoff_history
 from portal.works.fields.work import WorkRow
-from tests.signoffs.scenario import AT, CONSENTS, STRICT, make_submission
+from tests.support.scenario import AT, CONSENTS, STRICT, make_submission
 from tests.support.scenarios.offline_answers import (
     LATER,
     PDF,
@@ -48,12 +48,9 @@ from tests.support.scenarios.offline_answers import (
     confirm,
     get_current_signoffs,
     record_answer,
-    voting,
 )
 from tests.support.scenarios.races import run_concurrently
 from tests.support.sending.sign_on_visitor import read_emails
-
-__all__ = ["voting"]  # fixtures
 
 
 def list_emails(template):

@@ -20,13 +20,9 @@ from tests.support.scenarios.offline_answers import (
     confirm,
     get_current_signoffs,
     record_answer,
-    voting,
 )
-from tests.support.scenarios.voting_site import site
 
 pytestmark = pytest.mark.both_databases
-
-__all__ = ["site", "voting"]
 
 
 def record_withdrawal(scenario, member=0, **more):

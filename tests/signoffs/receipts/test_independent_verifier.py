@@ -25,7 +25,7 @@ from portal.letters.verification.service import get_log_proof
 from portal.signoffs import service
 from portal.signoffs.receipts.verification import verify_logged
 from tests.audit.tampered_proofs import generate_tampered_proofs
-from tests.letters.world import open_test_installation
+from tests.support.installations import open_test_installation
 from tests.support.programs import GO_PATH, go
 
 pytestmark = pytest.mark.integration

@@ -4,7 +4,7 @@ import pytest
 
 from portal.signoffs.receipts.layouts import v5
 from portal.signoffs.receipts.pdf_verification import SPECIMENS
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 
 pytestmark = pytest.mark.integration
 

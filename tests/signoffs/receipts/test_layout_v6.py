@@ -11,7 +11,7 @@ from portal.notifications import mailer
 from portal.signoffs.receipts.document import add_utc_offsets
 from portal.signoffs.receipts.pdf import list_layout_numbers, render_receipt_pdf
 from portal.signoffs.receipts.pdf_verification import SPECIMENS
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 
 
 @pytest.fixture

@@ -21,8 +21,11 @@ from portal.signoffs.requests.links import open_link
 from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.seat_check import needs_second_person
 from portal.wiring.step_up import find_recent_step_up
-from tests.application.small_app import submit
-from tests.signoffs.requests.helpers import (
+from tests.support.app import submit
+from tests.support.dismissal import dismiss_requests
+from tests.support.scenarios import corrections
+from tests.support.sessions import ensure_authenticator, start_test_session
+from tests.support.signoffs.requests import (
     PASSWORD,
     anonymous_actor,
     answer,
@@ -34,9 +37,6 @@ from tests.signoffs.requests.helpers import (
     prove_address,
     send_request,
 )
-from tests.support.dismissal import dismiss_requests
-from tests.support.scenarios import corrections
-from tests.support.sessions import ensure_authenticator, start_test_session
 
 
 def find_proof(app, scenario, permission=Permission.signoff_place, minutes=1, path=None):

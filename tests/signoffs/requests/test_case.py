@@ -22,8 +22,10 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.links import open_link
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.recipients import list_letter_signers
-from tests.letters.register.issued import SILENT, is_accessible, issue_letter
-from tests.signoffs.requests.helpers import (
+from tests.support.arguments import sending_arguments
+from tests.support.letters.issued import SILENT, is_accessible, issue_letter
+from tests.support.scenario_snapshots import run_or_restore
+from tests.support.signoffs.requests import (
     EMAIL,
     anonymous_actor,
     client_with,
@@ -32,16 +34,13 @@ from tests.signoffs.requests.helpers import (
     send_request,
     start_code_session,
 )
-from tests.signoffs.scenario import start_of_minute
-from tests.support.arguments import sending_arguments
-from tests.support.scenario_snapshots import run_or_restore
 
 SUCCESSOR = "successor@company.example"
 
 
 @pytest.fixture
 def issued(app, make_scenario):
-    return run_or_restore(issue_letter, app, make_scenario(at=start_of_minute()))
+    return run_or_restore(issue_letter, app, make_scenario(now=True))
 
 
 def open_supplement(issued):

@@ -19,9 +19,11 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.privacy import erase_signer
 from portal.signoffs.requests.recipients import list_round_recipients
-from tests.application.rows import insert
 from tests.bench.query_counter import count_queries
-from tests.signoffs.requests.helpers import (
+from tests.support.dismissal import dismiss_requests
+from tests.support.rows import insert
+from tests.support.sessions import ensure_authenticator
+from tests.support.signoffs.requests import (
     EMAIL,
     anonymous_actor,
     configure,
@@ -33,8 +35,6 @@ from tests.signoffs.requests.helpers import (
     send_request,
     start_code_session,
 )
-from tests.support.dismissal import dismiss_requests
-from tests.support.sessions import ensure_authenticator
 
 
 @pytest.fixture

@@ -19,7 +19,6 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.rounds.extension import extend_round
 from portal.works.lists.service import replace_rows
-from tests.signoffs.requests.helpers import anonymous_actor, configure, start_code_session
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.link_signer import actor_at
 from tests.support.sending.colleagues import (
@@ -33,11 +32,9 @@ from tests.support.sending.colleagues import (
     set_contact,
     settle_endings,
 )
-from tests.support.sending.fixtures import app, office, office_on_each_database
-from tests.support.sending.link_visitor import JANE, Visitor, circulate, letter, read_mail, revise
-from tests.support.sending.review_page import open_review, press, site
-
-__all__ = ["app", "letter", "office", "office_on_each_database", "site"]  # fixtures
+from tests.support.sending.link_visitor import JANE, Visitor, circulate, read_mail, revise
+from tests.support.sending.review_page import open_review, press
+from tests.support.signoffs.requests import anonymous_actor, configure, start_code_session
 
 
 def list_recipients(template):
@@ -150,15 +147,15 @@ def test_nobody_is_copied_at_strict(office):
     assert not read_mail(OMAR)
 
 
-def test_review_offers_copies_and_remembers_that_they_are_off(site):
-    add_colleague(site.scenario)
-    page = open_review(site)
+def test_review_offers_copies_and_remembers_that_they_are_off(office_site):
+    add_colleague(office_site.scenario)
+    page = open_review(office_site)
     assert "Omar Diaz" in page
-    press(site, page, 303, circulate="1")
+    press(office_site, page, 303, circulate="1")
     token = get_token(OMAR)
-    press(site, open_review(site), 303, circulate="1", copy_colleagues="")
+    press(office_site, open_review(office_site), 303, circulate="1", copy_colleagues="")
     assert not is_live(token)
-    press(site, open_review(site), 303, send="1")
+    press(office_site, open_review(office_site), 303, send="1")
     assert list_recipients("signoffs/request").count(OMAR) == 1
 
 

@@ -7,7 +7,7 @@ from portal import db
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
-from tests.signoffs.requests.helpers import EMAIL, anonymous_actor, open_vote, send_request
+from tests.support.signoffs.requests import EMAIL, anonymous_actor, open_vote, send_request
 
 pytestmark = pytest.mark.variation
 

@@ -23,16 +23,13 @@ from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.reminders import send_link, send_manual_reminders
 from portal.signoffs.signed_works.entries import list_entries
-from tests.signoffs.requests.helpers import create_account, start_code_session
 from tests.support.scenarios.corrections import confirm, propose_recipient
 from tests.support.scenarios.link_signer import actor_at
 from tests.support.scenarios.status_page import ACME, Status
 from tests.support.sending.colleagues import OMAR, add_colleague, get_token, is_live
-from tests.support.sending.fixtures import app, office
-from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, circulate, letter, read_mail, revise
+from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, circulate, read_mail, revise
 from tests.support.sessions import client_for
-
-__all__ = ["app", "letter", "office"]  # fixture
+from tests.support.signoffs.requests import create_account, start_code_session
 
 
 def leave(office, *, has_left=True, name=ACME):

@@ -24,8 +24,11 @@ from portal.signoffs.corrections.objections import object_to_amendments
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.endings import settle_ending
 from portal.signoffs.requests.recipients import list_round_recipients
-from tests.letters.register.issued import issue_open_vote
-from tests.signoffs.requests.helpers import (
+from tests.support.letters.issued import issue_open_vote
+from tests.support.scenario import create_test_campaign
+from tests.support.scenarios.link_signer import get_signer_actor
+from tests.support.sessions import client_for
+from tests.support.signoffs.requests import (
     EMAIL,
     PASSWORD,
     latest_token,
@@ -36,9 +39,6 @@ from tests.signoffs.requests.helpers import (
     send_request,
     start_code_session,
 )
-from tests.signoffs.scenario import create_test_campaign, start_of_minute
-from tests.support.scenarios.link_signer import get_signer_actor
-from tests.support.sessions import client_for
 
 
 def appoint(vote, name="Nao Oda", email="successor@company.example", actor=None):
@@ -131,14 +131,14 @@ def test_request_to_user_with_revoked_authority_names_the_cause(draft):
 
 @pytest.mark.integration
 def test_strict_link_to_issued_letter_offers_sign_in(app, make_scenario):
-    issued = issue_open_vote(app, open_vote(make_scenario(at=start_of_minute()), "strict"))
+    issued = issue_open_vote(app, open_vote(make_scenario(now=True), "strict"))
     page = issued.open_link(issued.token)
     assert "Email me a code" not in page
     assert f"/invitation/{issued.token}" in page
 
 
 def test_replaced_account_holder_cannot_act_after_issue(app, make_scenario):
-    vote = open_vote(make_scenario(at=start_of_minute()), "strict")
+    vote = open_vote(make_scenario(now=True), "strict")
     issue = issue_open_vote(app, vote).issue
     former = vote.at(vote.signatories[vote.member_ids[0]], vote.staff.at)
     seat = find_seat(vote, former.person_id)

@@ -12,14 +12,14 @@ from portal.signoffs.answers import company_names, participation
 from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.requests import codes
 from portal.signoffs.requests.grants import declare_authority
-from tests.signoffs.requests.helpers import (
+from tests.support.scenarios.link_signer import get_signer_actor
+from tests.support.signoffs.requests import (
     anonymous_actor,
     answer,
     configure,
     send_request,
     start_code_session,
 )
-from tests.support.scenarios.link_signer import get_signer_actor
 
 
 def test_link_to_another_letter_cannot_read_declare_or_hand_over(app, vote):

@@ -11,10 +11,7 @@ from portal.sending.signers import Signer
 from portal.signoffs.models import Signoff
 from portal.signoffs.receipts.labels import describe_receipt_authority
 from portal.signoffs.requests import service as requests
-from tests.support.sending.fixtures import app, office
-from tests.support.sending.link_visitor import Visitor, letter, read_mail
-
-__all__ = ["app", "letter", "office"]  # fixture
+from tests.support.sending.link_visitor import Visitor, read_mail
 
 MAILBOX, PRESIDENT = "info@advisers.example", "hana@acme.example"
 

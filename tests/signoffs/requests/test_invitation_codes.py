@@ -11,12 +11,8 @@ from portal.members.invitations.referrals import redirect_invitation
 from portal.members.invitations.service import resend_invitation
 from portal.signoffs.requests.service import renew_link
 from portal.signoffs.rounds.reminders import send_link
-from tests.signoffs.requests.helpers import PASSWORD, anonymous_actor, configure, create_account
-from tests.support.scenarios.ways_in import acme
-from tests.support.sending.fixtures import app, office
-from tests.support.sending.link_visitor import JANE, YAMADA, find_last, letter, read_mail
-
-__all__ = ["acme", "app", "letter", "office"]  # fixtures
+from tests.support.sending.link_visitor import JANE, YAMADA, find_last, read_mail
+from tests.support.signoffs.requests import PASSWORD, anonymous_actor, configure, create_account
 
 
 @pytest.fixture

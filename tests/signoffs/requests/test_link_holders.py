@@ -26,17 +26,13 @@ from portal.signoffs.requests import service as requests
 from portal.web.access import PUBLIC, get_endpoint_access
 from portal.works.claims.emails import ask_claimants, find_askable_claims
 from portal.works.submissions.review import return_submission
-from tests.application.small_app import submit
-from tests.drafting.docx.word_editor import read_part
-from tests.signoffs.requests.helpers import anonymous_actor, configure, latest_token, read_secret
+from tests.support.app import submit
 from tests.support.arguments import circulation_arguments
+from tests.support.drafting.word_editor import read_part
 from tests.support.scenarios.office import LETTER
-from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_holders import JANE, LINES, OMAR, YUI, Holder, read_emails
 from tests.support.sending.link_visitor import Visitor
-from tests.works.claims.conftest import all_public  # noqa: F401 - a fixture
-
-__all__ = ["app", "office"]
+from tests.support.signoffs.requests import anonymous_actor, configure, latest_token, read_secret
 
 
 def open_link(token):

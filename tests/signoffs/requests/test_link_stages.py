@@ -19,11 +19,8 @@ from portal.signoffs.requests.models import SignatureLink, SignatureRequest
 from portal.signoffs.rounds.closing import abandon_letter, cancel_round, close_round
 from portal.signoffs.rounds.reminders import send_link
 from portal.signoffs.rounds.terms import RoundTerms
-from tests.application.small_app import client_of
-from tests.signoffs.requests.helpers import configure
+from tests.support.app import client_of
 from tests.support.scenarios.office import LINES
-from tests.support.sending import link_visitor
-from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_visitor import (
     JANE,
     YAMADA,
@@ -34,10 +31,7 @@ from tests.support.sending.link_visitor import (
     read_mail,
     revise,
 )
-
-__all__ = ["app", "office"]
-
-letter = link_visitor.letter  # the fixture
+from tests.support.signoffs.requests import configure
 
 
 def manage(office, use_case, **arguments):

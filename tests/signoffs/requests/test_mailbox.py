@@ -14,8 +14,12 @@ from portal.members.people.appointments import clear_appointee
 from portal.signoffs.requests import grants, links, mailbox
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureRequest
-from tests.application.rows import insert
-from tests.signoffs.requests.helpers import (
+from tests.support.dismissal import dismiss_requests
+from tests.support.rows import insert
+from tests.support.scenarios.link_signer import read_secrets
+from tests.support.sessions import ensure_authenticator
+from tests.support.signoffs.mailbox import ask, sign_in, update, visitor
+from tests.support.signoffs.requests import (
     EMAIL,
     configure,
     create_account,
@@ -24,10 +28,6 @@ from tests.signoffs.requests.helpers import (
     send_request,
     start_code_session,
 )
-from tests.support.dismissal import dismiss_requests
-from tests.support.scenarios.link_signer import read_secrets
-from tests.support.sessions import ensure_authenticator
-from tests.support.signoffs.mailbox import ask, sign_in, update, visitor
 
 
 def list_companies(grant):

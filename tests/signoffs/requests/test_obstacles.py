@@ -21,7 +21,10 @@ from portal.signoffs.requests.obstacles import map_obstacles
 from portal.signoffs.requests.service import resend_request
 from portal.signoffs.rounds import reminders
 from tests.bench.query_counter import count_queries
-from tests.signoffs.requests.helpers import (
+from tests.support.scenarios.link_signer import read_secrets
+from tests.support.scenarios.voting_site import Site
+from tests.support.sending.link_visitor import execute, read_mail
+from tests.support.signoffs.requests import (
     EMAIL,
     PASSWORD,
     anonymous_actor,
@@ -31,9 +34,6 @@ from tests.signoffs.requests.helpers import (
     proven_invitee,
     send_request,
 )
-from tests.support.scenarios.link_signer import read_secrets
-from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import execute, read_mail
 
 
 def answer_invitation(use_case, **arguments):

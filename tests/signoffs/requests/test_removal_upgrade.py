@@ -18,10 +18,9 @@ from portal.notifications.models import Message
 from portal.signoffs.requests import dispatch
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest
-from tests.letters.register.issued import SILENT, issue_letter
-from tests.signoffs.requests.helpers import PASSWORD, anonymous_actor, open_vote, proven_invitee, send_request
-from tests.signoffs.scenario import start_of_minute
+from tests.support.letters.issued import SILENT, issue_letter
 from tests.support.scenario_snapshots import run_or_restore
+from tests.support.signoffs.requests import PASSWORD, anonymous_actor, open_vote, proven_invitee, send_request
 
 pytestmark = pytest.mark.variation
 
@@ -94,7 +93,7 @@ def test_upgrade_revokes_a_removed_signers_later_invitation_in_the_case(draft):
 
 @pytest.mark.integration
 def test_successor_still_takes_over_a_removed_signers_letters(app, make_scenario):
-    issued = run_or_restore(issue_letter, app, make_scenario(at=start_of_minute()))
+    issued = run_or_restore(issue_letter, app, make_scenario(now=True))
     vote, successor = issued.scenario, "successor@company.example"
     issued.send_supplement()
     send_request(vote, successor, 2)

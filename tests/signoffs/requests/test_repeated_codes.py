@@ -5,12 +5,9 @@ from datetime import timedelta
 
 import pytest
 
-from tests.signoffs.requests.helpers import configure
-from tests.support.scenarios.ways_in import RECORDED, acme
-from tests.support.sending.fixtures import app, office
-from tests.support.sending.link_visitor import JANE, circulate, find_last, letter
-
-__all__ = ["acme", "app", "letter", "office"]  # fixtures
+from tests.support.scenarios.ways_in import RECORDED
+from tests.support.sending.link_visitor import JANE, circulate, find_last
+from tests.support.signoffs.requests import configure
 
 GUESSES = "throttle WHERE key LIKE '%guess%' AND count > 0"
 

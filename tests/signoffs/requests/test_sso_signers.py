@@ -14,12 +14,9 @@ from portal.identity.sso.providers import enable_provider
 from portal.members.accounts import send_password_link
 from portal.members.seats.service import end_seat, list_active_seats
 from portal.signoffs.requests.service import request_signature
-from tests.signoffs.requests.helpers import PASSWORD, configure, create_account
-from tests.support.scenarios.ways_in import COMPANY_ACCEPT, COMPANY_SIGN_IN, RECORDED, acme
-from tests.support.sending.fixtures import app, office
-from tests.support.sending.link_visitor import JANE, find_last, letter
-
-__all__ = ["acme", "app", "letter", "office"]  # fixtures
+from tests.support.scenarios.ways_in import COMPANY_ACCEPT, COMPANY_SIGN_IN, RECORDED
+from tests.support.sending.link_visitor import JANE, find_last
+from tests.support.signoffs.requests import PASSWORD, configure, create_account
 
 KAI = "kai@acme.example"
 

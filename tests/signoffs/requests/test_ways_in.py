@@ -10,14 +10,11 @@ from portal.members.people.colleagues import CompanyPerson, get_person_entry_id
 from portal.members.people.service import add_colleague
 from portal.sending.service import circulate_letter
 from portal.sending.signers import read_signer_table
-from tests.signoffs.requests.helpers import PASSWORD, configure
 from tests.support.arguments import circulation_arguments
 from tests.support.scenarios.office import LINES
-from tests.support.scenarios.ways_in import COMPANY_ACCEPT, COMPANY_SIGN_IN, RECORDED, acme
-from tests.support.sending.fixtures import app, office
-from tests.support.sending.link_visitor import JANE, find_last, letter
-
-__all__ = ["acme", "app", "letter", "office"]  # fixtures
+from tests.support.scenarios.ways_in import COMPANY_ACCEPT, COMPANY_SIGN_IN, RECORDED
+from tests.support.sending.link_visitor import JANE, find_last
+from tests.support.signoffs.requests import PASSWORD, configure
 
 KAI, SUCCESSOR = "kai@acme.example", {"name": "Rin Oda", "email": "rin@acme.example"}
 

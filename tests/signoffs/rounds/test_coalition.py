@@ -15,7 +15,7 @@ from portal.signoffs.rounds.coalition import (
 )
 from portal.works.fields.work import WorkRow
 from portal.works.submissions.service import load_submission_rows
-from tests.signoffs.scenario import CONSENTS
+from tests.support.scenario import CONSENTS
 from tests.support.scenarios.voting_site import check_before_sending
 from tests.support.stubs import replace_function
 

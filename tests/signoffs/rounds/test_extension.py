@@ -15,7 +15,7 @@ from portal.core.permissions import Role
 from portal.signoffs import service as signoffs
 from portal.signoffs.models import DeadlineChange, Visibility
 from portal.signoffs.rounds import closing, extension
-from tests.signoffs.scenario import AT, DEADLINE
+from tests.support.scenario import AT, DEADLINE
 from tests.support.scenarios.races import _postgres_database, run_concurrently
 from tests.support.signoffs.round_changes import LATER, extend, publish_new_revision
 from tests.support.tiers import PATIENCE

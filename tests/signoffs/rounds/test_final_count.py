@@ -8,12 +8,9 @@ from portal import db
 from portal.core.errors import Conflict
 from portal.signoffs.rounds.closing import close_round
 from tests.support.queued_mail import list_mail
-from tests.support.scenarios import voting_site
 from tests.support.scenarios.round_progress import MAJORITY_OF_ANSWERS, run_worker
 
 pytestmark = pytest.mark.both_databases
-
-site = voting_site.site  # the fixture
 
 
 def test_round_cannot_close_while_share_of_answers_is_only_provisional(site):

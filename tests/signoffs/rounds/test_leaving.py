@@ -11,10 +11,7 @@ from portal.core.errors import Conflict
 from portal.signoffs import service as signoffs
 from portal.signoffs.countersigning.service import return_letter_to_drafting
 from portal.signoffs.rounds.closing import close_due_rounds, close_round
-from tests.support.scenarios import voting_site
 from tests.support.scenarios.voting_site import SIGN, open_vote
-
-site = voting_site.site  # the fixture
 
 
 def leave(scenario, member=0):

@@ -29,10 +29,10 @@ from portal.signoffs.rounds.closing import cancel_round, close_due_rounds, close
 from portal.signoffs.rounds.opening import open_round
 from portal.signoffs.rounds.queries import find_carried_round
 from portal.signoffs.tally import current_signoffs, list_signoff_history
-from tests.conftest import make_actor
-from tests.signoffs.scenario import AT, BOTH_LEVELS, DEADLINE, DUE, LATER, make_submission
+from tests.support.actors import make_actor
 from tests.support.arguments import make_submitted
 from tests.support.read_confirmations import store_read_confirmation
+from tests.support.scenario import AT, BOTH_LEVELS, DEADLINE, DUE, LATER, make_submission
 
 
 @BOTH_LEVELS

@@ -14,7 +14,7 @@ from portal.signoffs.answers.reservations import lift_reservation
 from portal.signoffs.quorum.rules import parse_rule
 from portal.signoffs.rounds import closing, deadline_warning
 from portal.signoffs.rounds.extension import extend_round
-from tests.signoffs.scenario import DEADLINE
+from tests.support.scenario import DEADLINE
 
 SECOND, DAY = timedelta(seconds=1), timedelta(days=1)
 NEXT_DAY, NEW_DEADLINE, LAST_DAY = DEADLINE + DAY, DEADLINE + 20 * DAY, DEADLINE + 14 * DAY

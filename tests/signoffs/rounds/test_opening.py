@@ -19,9 +19,9 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.shortfall import ApprovalShortfall
 from portal.signoffs.rounds.queries import list_letter_rounds
 from portal.signoffs.rounds.what_if import simulate_approvals
-from tests.signoffs.rounds.review_form import read_review_form
-from tests.signoffs.scenario import AT, make_submission
-from tests.support.scenarios.voting_site import check_before_sending, open_vote, site  # noqa: F401 - a fixture
+from tests.support.scenario import AT, make_submission
+from tests.support.scenarios.voting_site import check_before_sending, open_vote
+from tests.support.signoffs.review_form import read_review_form
 from tests.support.signoffs.separation import enable_separation_of_duties
 
 # --- Checks ---
@@ -80,7 +80,7 @@ CHANGES = {
 
 @pytest.mark.integration
 @pytest.mark.parametrize("changed", CHANGES)
-def test_sending_is_rejected_if_content_changed_since_review(site, changed):  # noqa: F811
+def test_sending_is_rejected_if_content_changed_since_review(site, changed):
     page = site.get(site.scenario.staff, path(site))
     CHANGES[changed](site.scenario)
     page = press(site, page, 409, send="1")
@@ -132,12 +132,12 @@ def test_review_needs_permission_and_valid_rule(scenario):
 # --- The page ---
 
 
-def path(site):  # noqa: F811
+def path(site):
     """Return the path of the Review page."""
     return f"/drafts/{site.scenario.letter_id}/review"
 
 
-def press(site, page, status=200, **more):  # noqa: F811
+def press(site, page, status=200, **more):
     """Submit the form with the input and button in *more*. Return the next page, or the redirect's URL."""
     fields = {**read_review_form(page), **{name.replace("__", "."): value for name, value in more.items()}}
     response = site.client(site.scenario.staff).post(path(site), data=fields)
@@ -145,7 +145,7 @@ def press(site, page, status=200, **more):  # noqa: F811
     return response.get_data(as_text=True) if status != 303 else response.location
 
 
-def open_rule_editor(site):  # noqa: F811
+def open_rule_editor(site):
     return press(site, site.get(site.scenario.staff, path(site)), customize="1")
 
 
@@ -154,7 +154,7 @@ def get_rule_description(page):
 
 
 @pytest.mark.integration
-def test_review_builds_nested_rule_with_buttons(site):  # noqa: F811
+def test_review_builds_nested_rule_with_buttons(site):
     page = open_rule_editor(site)
     assert "at least 2/3 of all eligible members sign." in get_rule_description(page)
     page = press(site, page, do="add rule", rule__new="category_at_least")
@@ -170,7 +170,7 @@ def test_review_builds_nested_rule_with_buttons(site):  # noqa: F811
     assert view.rule["condition"]["of"][1]["kind"] == "any"
 
 
-def test_review_marks_invalid_rule_field_and_keeps_input(site):  # noqa: F811
+def test_review_marks_invalid_rule_field_and_keeps_input(site):
     page = press(site, open_rule_editor(site), do="add rule", rule__new="count")
     page = press(site, page, 422, send="1", **{"rule.1.at_least": "many", "rule.2.at_least": "7"})
     field = re.search(r'<input type="text" id="rule.1.at_least"[^>]*>', page).group()
@@ -180,7 +180,7 @@ def test_review_marks_invalid_rule_field_and_keeps_input(site):  # noqa: F811
 
 
 @pytest.mark.integration
-def test_review_rejects_unreachable_rule(site):  # noqa: F811
+def test_review_rejects_unreachable_rule(site):
     page = press(site, open_rule_editor(site), do="add rule", rule__new="count")
     page = press(site, page, **{"rule.2.at_least": "99"})
     assert "cannot be met" in page
@@ -188,7 +188,7 @@ def test_review_rejects_unreachable_rule(site):  # noqa: F811
 
 
 @pytest.mark.integration
-def test_review_accepts_json_rule_and_redisplays_invalid_json(site):  # noqa: F811
+def test_review_accepts_json_rule_and_redisplays_invalid_json(site):
     start_page = open_rule_editor(site)
     page = press(
         site,
@@ -245,7 +245,7 @@ def test_held_approval_can_be_simulated_as_counting(scenario):
 
 
 @pytest.mark.variation
-def test_what_if_page_shows_approvals_still_needed(site):  # noqa: F811
+def test_what_if_page_shows_approvals_still_needed(site):
     url = f"/rounds/{open_vote(site)}"
     page = site.get(site.scenario.staff, f"{url}/what-if")
     assert "Minimum additional signatures needed: 2." in page

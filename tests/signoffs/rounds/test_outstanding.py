@@ -16,11 +16,10 @@ from portal.signoffs.rounds.outstanding import list_unanswered_ids
 from portal.signoffs.voiding.service import void_approval
 from portal.status.answers import list_last_answers
 from portal.status.progress import get_campaign_status
-from tests.signoffs.scenario import AT, DEADLINE
 from tests.support.queued_mail import list_mail
-from tests.support.scenarios.voting_site import open_vote, site
+from tests.support.scenario import AT, DEADLINE
+from tests.support.scenarios.voting_site import open_vote
 
-__all__ = ["site"]
 DAY = timedelta(days=1)
 
 

@@ -15,9 +15,6 @@ from tests.bench.query_counter import count_queries
 from tests.support.dismissal import dismiss_requests
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.mixed_signers import send_to_mixed_signers
-from tests.support.sending.fixtures import app, office, office_on_each_database
-
-__all__ = ["app", "office", "office_on_each_database"]
 
 TABLES = ("reminder", "signature_link", "invitation", "message", "log_entry")
 

@@ -23,12 +23,11 @@ from portal.signoffs.signed_works.entries import list_entries, require_entries_s
 SIGNER = {"name": "Camille Roux", "title": {"en": "Director"}}
 
 
-@pytest.fixture
-def scenario(scenario):
+@pytest.fixture(autouse=True)
+def opened(scenario):
     options = LetterOptions(signatories=SignatoryStyle.signers)
     db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options)
     scenario.open()
-    return scenario
 
 
 def get_supporter(scenario):

@@ -19,7 +19,7 @@ from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.sign_on import links, supporters
 from portal.signoffs.voiding.service import void_approval
 from tests.bench.query_counter import count_queries
-from tests.signoffs.scenario import AT, DEADLINE, make_answer
+from tests.support.scenario import AT, DEADLINE, make_answer
 from tests.support.scenarios import corrections as correcting
 from tests.support.scenarios.offline_answers import confirm, record_answer
 

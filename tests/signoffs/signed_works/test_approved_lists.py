@@ -13,11 +13,8 @@ from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.reopening import reopen_round
 from portal.web.installation import current_files
 from tests.signoffs.views.browsing import Page
-from tests.support.sending.fixtures import app, office
-from tests.support.sending.link_visitor import JANE, Visitor, letter, read_mail, revise
-from tests.support.sending.review_page import site
+from tests.support.sending.link_visitor import JANE, Visitor, read_mail, revise
 
-__all__ = ["app", "letter", "office", "site"]  # fixtures
 ACME, OMAR = "Acme, Inc.", "omar@acme.example"
 APPROVE = "Record approval and authority to send"
 
@@ -55,9 +52,11 @@ def test_list_stays_locked_when_signing_is_reopened(app, letter):
 
 
 @pytest.mark.parametrize("with_list", [None, pytest.param("y", marks=pytest.mark.variation)])
-def test_list_given_after_an_emailed_yes_is_left_out_unless_it_came_with_it(app, site, letter, with_list):
+def test_list_given_after_an_emailed_yes_is_left_out_unless_it_came_with_it(
+    app, office_site, letter, with_list
+):
     view, member_id = letter.send(), letter.members[ACME]
-    staff, path = site.client(letter.staff), f"/rounds/{view.id}/heard/{member_id}"
+    staff, path = office_site.client(letter.staff), f"/rounds/{view.id}/heard/{member_id}"
     said_at = Page(staff, staff.get(path)).value("at")
     with time_machine.travel(timedelta(minutes=2)):
         omar = ask_for_list(app, letter, view).press("Upload your works list").enter_code().upload()

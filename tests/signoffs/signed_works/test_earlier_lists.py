@@ -31,26 +31,22 @@ from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.reuse import load_reusable_works
 from portal.works.submissions.review import return_submission
 from portal.works.submissions.service import load_submission_rows, submit_list
-from tests.application.html_checks import ValidatingClient
-from tests.identity.pages import small_app
-from tests.signoffs.requests.helpers import EMAIL, open_vote, send_request
-from tests.signoffs.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
 from tests.signoffs.views.browsing import Page, open_link, sign
-from tests.signoffs.views.participants import set_invited
 from tests.support.matches import list_matches
+from tests.support.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
 from tests.support.scenarios.http_journey import run_worker
 from tests.support.scenarios.link_signer import read_secrets
 from tests.support.scenarios.voting_site import Site
+from tests.support.signoffs.participants import set_invited
+from tests.support.signoffs.requests import EMAIL, open_vote, send_request
 
 OTHER = "successor@company.example"
 ROWS = [WorkRow("Moon"), WorkRow("Secret Sequel", consent=WorkListing.withheld)]
 
 
 @pytest.fixture
-def site(tmp_path, database):
+def site(app):
     """Open a first case, in which the first company has a signer and a submitted list."""
-    app = small_app(tmp_path / "data")
-    app.test_client_class = ValidatingClient
     site = Site(app, open_vote(build_scenario(at=start_of_minute())))
     send_request(site.scenario)
     db.run(replace_rows, site.member(0), **scope(site), rows=ROWS)

@@ -11,13 +11,11 @@ from portal.works.formats.doubts import UNANSWERED
 from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.service import load_submission_rows
 from tests.signoffs.views.browsing import Page, answer_questions, open_link, read_questions, sign
-from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import get_answer, request_signer
 from tests.support.scenarios.voting_site import add_colleague
 from tests.support.signoffs.code_sessions import start_session
 
 pytestmark = pytest.mark.integration
-site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 
 ANSWER = {"title": "Director", "naming": "public"}
 SIGN, CONFIRM, SUBMIT = "Approve and sign", "Sign with these details", "Submit this list"

@@ -23,20 +23,11 @@ from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.service import load_submission_rows, submit_list
 from tests.support.db_snapshots import restore_snapshot, save_snapshot
 from tests.support.queued_mail import list_mail
-from tests.support.scenarios.works_lists import (  # noqa: F401 - fixtures
-    OLD,
-    SECRET,
-    draft,
-    run_as,
-    run_jobs,
-    scenario,
-    schedule,
-    site,
-    submit,
-)
+from tests.support.scenarios.works_lists import OLD, SECRET, run_as, run_jobs, submit
 from tests.support.tiers import sample_size
 
-# ruff: noqa: F811 - the imported fixtures are used as arguments
+pytestmark = pytest.mark.scenario(now=True, stub_lists=False)
+
 
 TITLES = ("Moon Harbour", "Silver Kite", "Paper Tiger")
 REACH = {WorkListing.withheld: 0, WorkListing.addressee: 1, WorkListing.public: 2}
@@ -183,7 +174,7 @@ def test_undone_deletion_and_unchanged_list_need_no_new_signature(scenario, sche
 @pytest.mark.parametrize(
     ("later_lists", "is_asked"), [([[OLD], [OLD, SECRET]], True), ([[OLD, SECRET]], False)]
 )
-def test_signing_page_asks_again_only_if_a_removal_was_undone(site, scenario, later_lists, is_asked):
+def test_signing_page_asks_again_only_if_a_removal_was_undone(lists_site, scenario, later_lists, is_asked):
     sign_then_submit(scenario, *later_lists)
-    text = site.client(site.member(0)).get(f"/rounds/{scenario.round.id}/sign").text
+    text = lists_site.client(lists_site.member(0)).get(f"/rounds/{scenario.round.id}/sign").text
     assert ("Sign again to confirm" in text, "not signed this version" in text) == (is_asked, is_asked)

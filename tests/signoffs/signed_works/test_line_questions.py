@@ -17,12 +17,10 @@ from portal.works.formats.spreadsheet import read_works_file
 from portal.works.lists.service import get_draft_works
 from portal.works.lists.uploads import get_upload_preview
 from portal.works.models import Upload
-from tests.application.html_checks import ValidatingClient
-from tests.identity.pages import small_app
-from tests.signoffs.requests.helpers import open_vote, send_request
-from tests.signoffs.scenario import build_scenario, start_of_minute
 from tests.signoffs.views.browsing import Page, read_submission
+from tests.support.scenario import build_scenario, start_of_minute
 from tests.support.scenarios.voting_site import Site
+from tests.support.signoffs.requests import open_vote, send_request
 
 REMARK = "We will send the rest next week"
 REQUEST = "Please do not publish the last one"
@@ -30,9 +28,7 @@ SHEET = f"Title\nFog\nProject Nine\n{REQUEST}\nWren (confidential)\nN/A\n"
 
 
 @pytest.fixture
-def site(tmp_path, database):
-    app = small_app(tmp_path / "data")
-    app.test_client_class = ValidatingClient
+def site(app):
     site = Site(app, open_vote(build_scenario(at=start_of_minute())))
     send_request(site.scenario)
     return site

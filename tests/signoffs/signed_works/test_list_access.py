@@ -9,10 +9,7 @@ from portal.members.people.service import add_colleague
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.endings import settle_ending
 from portal.signoffs.rounds.closing import close_round
-from tests.support.sending.fixtures import app, office
-from tests.support.sending.link_visitor import JANE, Visitor, letter
-
-__all__ = ["app", "letter", "office"]  # fixture
+from tests.support.sending.link_visitor import JANE, Visitor
 
 OMAR = "omar@acme.example"
 

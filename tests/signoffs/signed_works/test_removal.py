@@ -24,28 +24,25 @@ from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.reuse import find_last_list, has_own_list, load_reusable_works
 from portal.works.submissions.review import list_own_remarks, return_submission, save_work_remark
 from portal.works.submissions.service import get_submitted_rows, rows_digest
-from tests.letters.world import open_test_installation
-from tests.signoffs.scenario import build_scenario, start_of_minute
 from tests.signoffs.views.browsing import Page
 from tests.support.audit.contents import extract_text
+from tests.support.installations import open_test_installation
 from tests.support.queued_mail import list_mail
-from tests.support.scenarios.works_lists import (  # noqa: F401 - fixtures
+from tests.support.scenario import build_scenario, start_of_minute
+from tests.support.scenarios.works_lists import (
     NEW,
     OLD,
     SECRET,
     TWO_WORKS,
-    draft,
     edit,
     get_verdict,
     run_as,
     run_jobs,
-    scenario,
-    schedule,
-    site,
     submit,
 )
 
-# ruff: noqa: F811 - the imported fixtures are used as arguments
+pytestmark = pytest.mark.scenario(now=True, stub_lists=False)
+
 
 WHOLE_LIST = "The whole list is left out of the letter until it is submitted again."
 
@@ -245,9 +242,9 @@ def test_preview_shows_the_passages_and_exhibits_that_keep_the_title(scenario):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("numbers", [["2"], pytest.param(["1", "2"], marks=pytest.mark.variation)])
-def test_secretary_goes_from_status_and_company_and_officer_are_told(site, scenario, numbers):
+def test_secretary_goes_from_status_and_company_and_officer_are_told(lists_site, scenario, numbers):
     sign_list(scenario)
-    status = open_page(site, scenario.staff, f"/rounds/{scenario.round.id}")
+    status = open_page(lists_site, scenario.staff, f"/rounds/{scenario.round.id}")
     page = status.open(status.html.xpath("//a[.='2 works']/@href")[0])
     assert "Select the works to remove." in page.press("Remove selected works").html.text_content()
     preview = page.press("Remove selected works", work=numbers)
@@ -255,20 +252,20 @@ def test_secretary_goes_from_status_and_company_and_officer_are_told(site, scena
     done = preview.press("Remove 1 work" if len(numbers) == 1 else "Remove 2 works", work=numbers)
     assert "Works removed by the association" in done.text
     for path in (f"/campaigns/{scenario.campaign_id}/works", f"/rounds/{scenario.round.id}/sign"):
-        text = open_page(site, site.member(0), path).text
+        text = open_page(lists_site, lists_site.member(0), path).text
         assert "by the association" in text
         assert not re.search("not signed this version|Sign again to confirm|only once your company", text)
     assert SECRET.title in text
     scenario.carry(1, 2)
-    text = open_page(site, scenario.officers[0], status.path).text
+    text = open_page(lists_site, scenario.officers[0], status.path).text
     assert re.search(f"Staff removed works from the list that .* signed.*{SECRET.title}", text)
     assert "has not signed its changed list" not in text
 
 
 @pytest.mark.integration
-def test_returning_says_that_the_whole_list_is_left_out(site, scenario):
+def test_returning_says_that_the_whole_list_is_left_out(lists_site, scenario):
     sign_list(scenario)
-    page = open_list(site)
+    page = open_list(lists_site)
     assert WHOLE_LIST in page.text
     assert WHOLE_LIST in page.press("Return list", reason="Delete one.").text
     assert all(context["is_left_out"] for _address, context in list_mail("works/returned"))
@@ -276,17 +273,17 @@ def test_returning_says_that_the_whole_list_is_left_out(site, scenario):
         if is_edited:
             edit(scenario, 0, OLD)
         for path in (f"/campaigns/{scenario.campaign_id}/works", f"/rounds/{scenario.round.id}/sign"):
-            text = open_page(site, site.member(0), path).text
+            text = open_page(lists_site, lists_site.member(0), path).text
             assert WHOLE_LIST in text
             assert "Works left out of the letter" not in text
 
 
 @pytest.mark.integration
-def test_list_page_offers_only_what_can_change_the_letter(site, scenario):
+def test_list_page_offers_only_what_can_change_the_letter(lists_site, scenario):
     sign_list(scenario)
     scenario.carry(1, 2)
     scenario.countersign()
-    text = open_list(site).text
+    text = open_list(lists_site).text
     assert ("Remove selected works" in text, "Return list" in text) == (False, True)
     scenario.freeze()
-    assert "Return list" not in open_list(site).text
+    assert "Return list" not in open_list(lists_site).text

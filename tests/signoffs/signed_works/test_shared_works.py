@@ -10,11 +10,12 @@ from portal.works.claims.emails import ask_claimants, notify_new_claims
 from portal.works.claims.service import list_visible_claims, list_work_claims, settle_claims
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import WorkListing, WorkRow
-from tests.signoffs.scenario import CONSENTS
 from tests.support.queued_mail import list_mail
-from tests.support.scenarios.works_lists import draft, run_as, scenario, site, submit
+from tests.support.scenario import CONSENTS
+from tests.support.scenarios.works_lists import run_as, submit
 
-__all__ = ["draft", "scenario", "site"]  # fixtures
+pytestmark = pytest.mark.scenario(now=True, stub_lists=False)
+
 
 SONG = WorkRow("Paper Moon Waltz", identifiers=(parse_identifier("isrc", "JPZZ02600017"),))
 
@@ -45,7 +46,7 @@ def ask(scenario, actor=None):
 @pytest.mark.variation
 @pytest.mark.parametrize("layout", [8, 9])
 def test_shared_identifier_removes_works_and_makes_tasks_only_in_an_earlier_round(
-    site, scenario, draft, monkeypatch, layout
+    lists_site, scenario, draft_record, monkeypatch, layout
 ):
     with monkeypatch.context() as patch:
         patch.setattr("portal.core.letter.layouts.CURRENT", layout)
@@ -53,13 +54,13 @@ def test_shared_identifier_removes_works_and_makes_tasks_only_in_an_earlier_roun
     for member in (0, 1):
         sign_with(scenario, member)
     is_earlier = layout == 8
-    status = site.get(scenario.staff, f"/rounds/{scenario.round.id}")
+    status = lists_site.get(scenario.staff, f"/rounds/{scenario.round.id}")
     assert ("is on several members’ lists" in status) is ("/works/claims" in status) is is_earlier
     assert bool(run_as(scenario, 0, list_visible_claims)) is bool(list_mail("works/claimed")) is is_earlier
-    before_closing = draft()[1]
+    before_closing = draft_record()[1]
     scenario.carry(2)
-    assert len(before_closing) == len(draft()[1]) == (0 if is_earlier else 2)
-    claims_page = site.get(scenario.staff, f"/campaigns/{scenario.campaign_id}/works/claims")
+    assert len(before_closing) == len(draft_record()[1]) == (0 if is_earlier else 2)
+    claims_page = lists_site.get(scenario.staff, f"/campaigns/{scenario.campaign_id}/works/claims")
     assert ("printed as signed" in claims_page) is not is_earlier
 
 
@@ -93,21 +94,23 @@ def test_entry_that_is_not_public_is_not_revealed_by_an_earlier_round_or_by_staf
 
 
 @pytest.mark.both_databases
-def test_asked_companies_can_answer_and_do_not_notice_a_later_withheld_entry(site, scenario, draft):
+def test_asked_companies_can_answer_and_do_not_notice_a_later_withheld_entry(
+    lists_site, scenario, draft_record
+):
     scenario.open()
     sign_with(scenario, 0)
     sign_with(scenario, 1, WorkRow(SONG.title))
     path = f"/campaigns/{scenario.campaign_id}/works/claims"
     with pytest.raises(Forbidden):
-        ask(scenario, site.member(0))
-    site.post(scenario.staff, f"{path}/settle", 409, page=path, do="ask")
-    site.post(scenario.staff, f"{path}/settle", page=path, do="ask", key=list_keys(scenario))
-    assert len(list_mail("works/claimed")) == len(draft()[1]) == 2
+        ask(scenario, lists_site.member(0))
+    lists_site.post(scenario.staff, f"{path}/settle", 409, page=path, do="ask")
+    lists_site.post(scenario.staff, f"{path}/settle", page=path, do="ask", key=list_keys(scenario))
+    assert len(list_mail("works/claimed")) == len(draft_record()[1]) == 2
     [claim] = run_as(scenario, 0, list_visible_claims)
 
     submit(scenario, 2, replace(SONG, consent=WorkListing.withheld))
     assert list_keys(scenario) != [claim.key]
     assert run_as(scenario, 0, list_visible_claims) == (claim,)
     for member in (0, 1):
-        site.post(site.member(member), f"{path}/mark", page=path, do="joint", key=claim.key)
-    assert [len(work.owners) for work in draft()[1]] == [2]
+        lists_site.post(lists_site.member(member), f"{path}/mark", page=path, do="joint", key=claim.key)
+    assert [len(work.owners) for work in draft_record()[1]] == [2]

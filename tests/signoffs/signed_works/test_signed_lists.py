@@ -27,13 +27,11 @@ from portal.works.lists.signed import SignedListError
 from portal.works.lists.uploads import confirm_upload
 from portal.works.submissions.reuse import fill_list
 from portal.works.submissions.service import submit_list
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 from tests.support.audit.readers import run_worker
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.fixtures import app, office
-from tests.support.sending.link_visitor import JANE, Visitor, letter
+from tests.support.sending.link_visitor import JANE, Visitor
 
-__all__ = ["app", "letter", "office"]  # fixture
 ACME, OMAR = "Acme, Inc.", "omar@acme.example"
 
 

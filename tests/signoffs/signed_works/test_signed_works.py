@@ -19,29 +19,25 @@ from portal.works.dto import ScheduleRow
 from portal.works.fields.work import WorkListing
 from portal.works.lists.service import reopen_list
 from portal.works.submissions.review import return_submission
-from tests.faults.clients import hidden_fields
+from tests.support.html_checks import hidden_fields
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.corrections import add_second_staff_user, amend
 from tests.support.scenarios.round_progress import OUTSIDER, run_worker, send_for_signature
-from tests.support.scenarios.works_lists import (  # noqa: F401 - fixtures
+from tests.support.scenarios.works_lists import (
     NEW,
     OLD,
     SECRET,
     TWO_WORKS,
-    draft,
     edit,
     get_verdict,
     list_claim_keys,
     run_as,
     run_jobs,
-    scenario,
-    schedule,
     share,
-    site,
     submit,
 )
 
-# ruff: noqa: F811 - the imported fixtures are used as arguments
+pytestmark = pytest.mark.scenario(now=True, stub_lists=False)
 
 
 def test_removed_work_is_omitted_and_added_work_needs_new_signature(scenario, schedule):
@@ -58,7 +54,7 @@ def test_removed_work_is_omitted_and_added_work_needs_new_signature(scenario, sc
 
 @pytest.mark.variation
 @pytest.mark.usefixtures("layout_9")
-def test_removed_work_title_is_redacted_from_exhibits(scenario, draft):
+def test_removed_work_title_is_redacted_from_exhibits(scenario, draft_record):
     exhibit = db.read(
         lambda session, _actor: evidence.load_exhibits(session, scenario.campaign_id), scenario.staff
     )[0]
@@ -71,9 +67,9 @@ def test_removed_work_title_is_redacted_from_exhibits(scenario, draft):
     submit(scenario, 0, OLD, SECRET)
     scenario.open()
     scenario.sign(0)
-    assert not draft()[0]["redacted"].get("public")
+    assert not draft_record()[0]["redacted"].get("public")
     submit(scenario, 0, OLD)
-    assert [exhibit.number, "title"] in draft()[0]["redacted"]["public"]
+    assert [exhibit.number, "title"] in draft_record()[0]["redacted"]["public"]
 
 
 def test_later_works_list_can_only_restrict_signed_list(scenario, schedule):
@@ -87,7 +83,7 @@ def test_later_works_list_can_only_restrict_signed_list(scenario, schedule):
 
 
 @pytest.mark.integration
-def test_changed_works_list_prompts_new_signature_and_delays_auto_close(site, scenario):
+def test_changed_works_list_prompts_new_signature_and_delays_auto_close(lists_site, scenario):
     submit(scenario, 2, OLD, SECRET)
     send_for_signature(scenario)
     for member in range(3):
@@ -96,10 +92,12 @@ def test_changed_works_list_prompts_new_signature_and_delays_auto_close(site, sc
     run_jobs(scenario)
     assert OUTSIDER in [recipient for recipient, _ in list_mail("signoffs/works_replaced")]
     assert run_worker(scenario) == "open"
-    path, signatory = f"/rounds/{scenario.round.id}", site.member(2)
-    assert "signature covers submission 1 of its list (2 works)" in site.get(signatory, f"{path}/sign")
-    assert "Review the list and sign again" in site.client(signatory).get("/", follow_redirects=True).text
-    assert "List changed after signing</strong>: The signature covers 2 works." in site.get(
+    path, signatory = f"/rounds/{scenario.round.id}", lists_site.member(2)
+    assert "signature covers submission 1 of its list (2 works)" in lists_site.get(signatory, f"{path}/sign")
+    assert (
+        "Review the list and sign again" in lists_site.client(signatory).get("/", follow_redirects=True).text
+    )
+    assert "List changed after signing</strong>: The signature covers 2 works." in lists_site.get(
         scenario.staff, path
     )
     scenario.sign(2)
@@ -108,7 +106,7 @@ def test_changed_works_list_prompts_new_signature_and_delays_auto_close(site, sc
 
 @pytest.mark.integration
 @pytest.mark.parametrize("change", [edit, submit])
-def test_everyone_is_told_which_titles_an_unsigned_rename_leaves_out(site, scenario, change):
+def test_everyone_is_told_which_titles_an_unsigned_rename_leaves_out(lists_site, scenario, change):
     submit(scenario, 2, OLD, SECRET)
     send_for_signature(scenario)
     for member in range(3):
@@ -118,12 +116,12 @@ def test_everyone_is_told_which_titles_an_unsigned_rename_leaves_out(site, scena
     path = f"/rounds/{scenario.round.id}"
 
     def read(reader, url, *, sees_new=True):
-        page = site.get(reader, url)
+        page = lists_site.get(reader, url)
         assert f"Removed or changed after signing: {SECRET.title}" in page
         assert (f"New titles that are not signed: {NEW.title}" in page) == (NEW.title in page) == sees_new
         return page
 
-    page = read(site.member(2), f"/campaigns/{scenario.campaign_id}/works")
+    page = read(lists_site.member(2), f"/campaigns/{scenario.campaign_id}/works")
     assert "Works left out of the letter" in page
     assert "Sign again" in page
     assert "Submit list" not in page
@@ -133,49 +131,49 @@ def test_everyone_is_told_which_titles_an_unsigned_rename_leaves_out(site, scena
     read(scenario.officers[0], path, sees_new=change is submit)
     scenario.countersign()
     scenario.freeze()
-    page = read(site.member(2), f"{path}/sign")
+    page = read(lists_site.member(2), f"{path}/sign")
     assert "may be listed publicly" not in page
     assert "You have not submitted" not in page
 
 
 @pytest.mark.integration
-def test_reopened_list_is_not_shown_as_returned_and_keeps_its_listing(site, scenario):
+def test_reopened_list_is_not_shown_as_returned_and_keeps_its_listing(lists_site, scenario):
     submit(scenario, 0, OLD)
     scenario.open()
     scenario.sign(0)
     run_as(scenario, 0, reopen_list)
     path, lists = f"/rounds/{scenario.round.id}", f"/campaigns/{scenario.campaign_id}/works"
-    status = site.get(scenario.staff, path)
+    status = lists_site.get(scenario.staff, path)
     assert "Reopened by the company" in status
     assert "List changed after signing" not in status
-    overview = html.fromstring(site.get(scenario.staff, lists))
+    overview = html.fromstring(lists_site.get(scenario.staff, lists))
     assert "Returned" not in overview.xpath("string(//tbody)")
-    assert "Returned" not in site.get(scenario.staff, overview.xpath("//tbody//th/a/@href")[0])
-    form = html.fromstring(site.get(site.member(0), f"{lists}/submit"))
+    assert "Returned" not in lists_site.get(scenario.staff, overview.xpath("//tbody//th/a/@href")[0])
+    form = html.fromstring(lists_site.get(lists_site.member(0), f"{lists}/submit"))
     assert form.xpath("//input[@name='consent'][@checked]/@value") == ["public"]
     assert "Submitting is not signing" in form.text_content()
 
 
 @pytest.mark.integration
-def test_work_deleted_before_signing_is_not_reported_as_added(site, scenario):
+def test_work_deleted_before_signing_is_not_reported_as_added(lists_site, scenario):
     submit(scenario, 0, OLD)
     scenario.open()
     edit(scenario, 0)
     scenario.submissions.clear()
     scenario.carry()
-    page = site.get(scenario.officers[0], f"/rounds/{scenario.round.id}")
+    page = lists_site.get(scenario.officers[0], f"/rounds/{scenario.round.id}")
     assert "signed without a list" in page
     assert "added or renamed" not in page
 
 
 @pytest.mark.variation
-def test_changed_list_warning_stays_during_an_objection_period(site, scenario):
+def test_changed_list_warning_stays_during_an_objection_period(lists_site, scenario):
     submit(scenario, 2, OLD, SECRET)
     send_for_signature(scenario)
     scenario.sign(2)
     submit(scenario, 2, OLD)
     amend(scenario, actor=add_second_staff_user(scenario, scenario.staff.at))
-    assert "List changed after signing" in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
+    assert "List changed after signing" in lists_site.get(scenario.staff, f"/rounds/{scenario.round.id}")
 
 
 @pytest.mark.variation
@@ -189,7 +187,7 @@ def test_resubmitting_identical_works_list_sends_no_request_to_sign_again(scenar
 
 
 @pytest.mark.integration
-def test_removed_works_count_for_the_quorum_only_if_removed_after_closing(site, scenario, schedule):
+def test_removed_works_count_for_the_quorum_only_if_removed_after_closing(lists_site, scenario, schedule):
     submit(scenario, 0, OLD, SECRET)
     scenario.open(TWO_WORKS)
     scenario.sign(0)
@@ -198,7 +196,7 @@ def test_removed_works_count_for_the_quorum_only_if_removed_after_closing(site, 
     scenario.carry(0)
     submit(scenario, 0, OLD)
     assert list(schedule()) == [OLD.title]
-    assert "fewer works than the quorum rule requires" in site.get(
+    assert "fewer works than the quorum rule requires" in lists_site.get(
         scenario.officers[0], f"/rounds/{scenario.round.id}"
     )
     scenario.countersign()
@@ -251,30 +249,30 @@ def test_a_signatory_can_disclaim_a_work_after_closing(scenario, schedule):
 
 
 @pytest.mark.integration
-def test_signatory_and_works_changes_must_be_reviewed_before_countersign_and_issue(site, scenario):
+def test_signatory_and_works_changes_must_be_reviewed_before_countersign_and_issue(lists_site, scenario):
     submit(scenario, 0, OLD, SECRET)
     scenario.open()
     scenario.carry()
     officer, path = scenario.officers[0], f"/rounds/{scenario.round.id}"
-    outdated = hidden_fields(site.get(officer, path))
+    outdated = hidden_fields(lists_site.get(officer, path))
     scenario.withdraw(2)
     assert (
         "Company 2, Inc. is no longer included"
-        in site.client(officer).post(f"{path}/issue", data=outdated).text
+        in lists_site.client(officer).post(f"{path}/issue", data=outdated).text
     )
-    current = hidden_fields(site.get(officer, path))
+    current = hidden_fields(lists_site.get(officer, path))
     for name in ("entries", "changes"):
         incomplete = {key: value for key, value in current.items() if key != name}
-        assert site.client(officer).post(f"{path}/issue", data=incomplete).status_code == 422
+        assert lists_site.client(officer).post(f"{path}/issue", data=incomplete).status_code == 422
     scenario.countersign()
     path = f"/letters/{scenario.letter_id}/issue"
-    page = site.get(scenario.staff, path)
+    page = lists_site.get(scenario.staff, path)
     assert "Changes since countersigning" not in page
     edit(scenario, 0, OLD)
-    response = site.client(scenario.staff).post(path, data=hidden_fields(page))
+    response = lists_site.client(scenario.staff).post(path, data=hidden_fields(page))
     assert "the works listed for Company 0, Inc. have changed" in response.text
     assert SECRET.title in response.text.partition("Changes since countersigning")[2]
-    assert SECRET.title in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
+    assert SECRET.title in lists_site.get(scenario.staff, f"/rounds/{scenario.round.id}")
     with pytest.raises(StaleDataError):
         db.run(freeze_for_issue, scenario.staff, letter_id=scenario.letter_id, changes_digest="")
     shown = hidden_fields(response.text)["changes"]
@@ -303,9 +301,9 @@ def test_returned_list_is_left_out_until_it_is_submitted_again(scenario, schedul
 
 @pytest.mark.integration
 @pytest.mark.parametrize("includes", [False, True])
-def test_returned_list_is_included_only_by_the_officers_choice(site, scenario, schedule, includes):
+def test_returned_list_is_included_only_by_the_officers_choice(lists_site, scenario, schedule, includes):
     submission_id = carry_with_returned_list(scenario, officers_needed=2)
-    client, path = site.client(scenario.officers[0]), f"/rounds/{scenario.round.id}"
+    client, path = lists_site.client(scenario.officers[0]), f"/rounds/{scenario.round.id}"
     page = client.get(path).text
     assert "It is left out unless you include it." in page
     assert f'name="include_list" value="{submission_id}">' in page
@@ -338,11 +336,11 @@ def test_returned_list_stays_as_the_first_officer_saw_it(scenario, schedule, mon
 
 
 @pytest.mark.integration
-def test_signer_whose_list_is_still_a_draft_is_asked_to_sign_again(site, scenario):
+def test_signer_whose_list_is_still_a_draft_is_asked_to_sign_again(lists_site, scenario):
     scenario.open()
     scenario.sign(0)
     edit(scenario, 0, OLD)
-    page = site.get(site.member(0), f"/rounds/{scenario.round.id}/sign")
+    page = lists_site.get(lists_site.member(0), f"/rounds/{scenario.round.id}/sign")
     assert "Sign again to include it." in page
     assert "will cover the" not in page
 

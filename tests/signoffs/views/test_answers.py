@@ -15,12 +15,10 @@ from portal.members.registry.service import get_association, set_association
 from portal.signoffs import service as signoffs
 from portal.signoffs.countersigning.service import return_letter_to_drafting
 from portal.signoffs.rounds.closing import cancel_round, close_round
-from tests.faults.clients import APPROVE, hidden_fields
+from tests.faults.clients import APPROVE
+from tests.support.html_checks import hidden_fields
 from tests.support.read_confirmations import store_read_confirmation
-from tests.support.scenarios import voting_site
 from tests.support.scenarios.voting_site import SIGN, add_colleague, open_vote
-
-site = voting_site.site  # the fixture
 
 
 def enable_two_person_rule() -> None:

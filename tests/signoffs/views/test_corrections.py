@@ -7,14 +7,13 @@ import pytest
 
 from portal import db
 from portal.signoffs.corrections.edits import find_edit
-from tests.signoffs.scenario import CONSENTS, STRICT
+from tests.support.scenario import CONSENTS, STRICT
 from tests.support.scenarios.corrections import add_second_staff_user, texts
-from tests.support.scenarios.voting_site import site  # noqa: F401 - a fixture
 
 
 @STRICT
 @pytest.mark.integration
-def test_correction_is_proposed_confirmed_and_objected_to_through_pages(site):  # noqa: F811
+def test_correction_is_proposed_confirmed_and_objected_to_through_pages(site):
     scenario, staff, now = site.scenario, site.scenario.staff, datetime.now(UTC)
     scenario.open("1/3", deadline=now + timedelta(days=14))
     scenario.sign(0)

@@ -19,28 +19,27 @@ from portal.signoffs.countersigning.service import preview_countersignature
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.rounds.freezing import preview_issuance
 from portal.signoffs.rounds.reopening import reopen_round
-from tests.faults.clients import hidden_fields
-from tests.support.scenarios.voting_site import site  # noqa: F401  # A fixture.
+from tests.support.html_checks import hidden_fields
 from tests.support.sending.link_visitor import read_mail
 from tests.support.sessions import restore_step_up
 
 
 @pytest.fixture
-def status(site):  # noqa: F811
+def status(site):
     """Carry a letter that needs two officers, and return the path of its Status page."""
     site.scenario.open(officers_needed=2, deadline=site.scenario.staff.at + timedelta(days=14))
     return f"/rounds/{site.scenario.carry().id}"
 
 
 @pytest.mark.variation
-def test_former_countersigning_page_redirects_to_status(site, status):  # noqa: F811
+def test_former_countersigning_page_redirects_to_status(site, status):
     client = site.client(site.scenario.staff)
     assert client.get(f"{status}/countersign").location == status
     assert client.get(f"/rounds/{'0' * 32}/countersign").status_code == 404
 
 
 @pytest.mark.integration
-def test_first_officer_returns_to_status_and_second_sees_the_countersignature(site, status):  # noqa: F811
+def test_first_officer_returns_to_status_and_second_sees_the_countersignature(site, status):
     first, second = site.scenario.officers
     assert site.post(first, f"{status}/issue", page=status, accept_empty_annex="1").location == status
     page = site.get(first, status)
@@ -53,7 +52,7 @@ def test_first_officer_returns_to_status_and_second_sees_the_countersignature(si
 
 
 @pytest.mark.variation
-def test_officers_are_printed_in_the_order_of_the_users_page(site, status):  # noqa: F811
+def test_officers_are_printed_in_the_order_of_the_users_page(site, status):
     def list_names(snapshot):
         return [signature.names["en"] for signature in snapshot.countersignatures]
 
@@ -72,7 +71,7 @@ def test_officers_are_printed_in_the_order_of_the_users_page(site, status):  # n
 
 @pytest.mark.variation
 @pytest.mark.parametrize(("layout", "order"), [(14, [1, 2, 0]), (15, [0, 1, 2])])
-def test_signatories_are_listed_in_the_letters_order(site, monkeypatch, layout, order):  # noqa: F811
+def test_signatories_are_listed_in_the_letters_order(site, monkeypatch, layout, order):
     monkeypatch.setattr("portal.core.letter.layouts.CURRENT", layout)
     scenario = site.scenario
     member = db.fetch(load_member, scenario.member_ids[0])
@@ -85,7 +84,7 @@ def test_signatories_are_listed_in_the_letters_order(site, monkeypatch, layout, 
 
 
 @pytest.mark.variation
-def test_failed_countersignature_reports_changed_text_and_shows_the_current_digest(site, status):  # noqa: F811
+def test_failed_countersignature_reports_changed_text_and_shows_the_current_digest(site, status):
     restore_step_up(site.app)
     stale = {"revision": "sha256:" + "0" * 64, "password": "wrong"}
     page = site.post(site.scenario.officers[0], f"{status}/issue", 422, page=status, **stale).text
@@ -95,7 +94,7 @@ def test_failed_countersignature_reports_changed_text_and_shows_the_current_dige
 
 
 @pytest.mark.variation
-def test_failed_return_to_drafting_keeps_the_reason(site, status):  # noqa: F811
+def test_failed_return_to_drafting_keeps_the_reason(site, status):
     restore_step_up(site.app)
     typed = {"refuse-reason": "The recipient is wrong.", "refuse-password": "wrong"}
     page = site.post(site.scenario.officers[0], f"{status}/refuse", 422, page=status, **typed).text
@@ -105,7 +104,7 @@ def test_failed_return_to_drafting_keeps_the_reason(site, status):  # noqa: F811
 
 
 @pytest.fixture
-def change_request(site):  # noqa: F811
+def change_request(site):
     """Carry a letter that can be reopened. Return Status's path and the officer's form, with its defaults."""
     site.scenario.open(
         officers_needed=2, pause_at_deadline=True, deadline=site.scenario.staff.at + timedelta(days=14)
@@ -116,7 +115,7 @@ def change_request(site):  # noqa: F811
     return path, {**dict(form.form_values()), "refuse-reason": "Change adn to and."}
 
 
-def test_officers_default_request_for_changes_keeps_the_signatures(site, change_request):  # noqa: F811
+def test_officers_default_request_for_changes_keeps_the_signatures(site, change_request):
     (path, fields), staff = change_request, site.scenario.staff
     site.post(site.scenario.officers[0], f"{path}/refuse", page=path, **fields)
     assert site.scenario.now().can_reopen
@@ -136,7 +135,7 @@ def test_officers_default_request_for_changes_keeps_the_signatures(site, change_
 
 
 @pytest.mark.variation
-def test_officer_can_choose_to_discard_the_signatures(site, change_request):  # noqa: F811
+def test_officer_can_choose_to_discard_the_signatures(site, change_request):
     path, fields = change_request
     fields["refuse-signatures"] = "discard"
     site.post(site.scenario.officers[0], f"{path}/refuse", page=path, **fields)
@@ -144,7 +143,7 @@ def test_officer_can_choose_to_discard_the_signatures(site, change_request):  # 
 
 
 @pytest.mark.variation
-def test_request_for_changes_after_a_countersignature_discards_nothing(site, change_request):  # noqa: F811
+def test_request_for_changes_after_a_countersignature_discards_nothing(site, change_request):
     (path, fields), (first, second) = change_request, site.scenario.officers
     site.post(second, f"{path}/issue", page=path, accept_empty_annex="1")
     page = site.post(first, f"{path}/refuse", 422, page=path, **fields).text
@@ -155,7 +154,7 @@ def test_request_for_changes_after_a_countersignature_discards_nothing(site, cha
     assert site.scenario.now().was_returned
 
 
-def test_officer_gives_a_latin_name_and_english_title_once(site, status):  # noqa: F811
+def test_officer_gives_a_latin_name_and_english_title_once(site, status):
     def appoint(session, actor):
         person = create_person(session, actor, email="mori@guild.example", name="森 葵", language="en")
         add_seat(
@@ -188,7 +187,7 @@ def test_officer_gives_a_latin_name_and_english_title_once(site, status):  # noq
     assert (preview().names["en"], preview().title["en"]) == ("Aoi Mori", "顧問")
 
 
-def test_officer_who_has_only_a_latin_name_is_asked_once(site, status):  # noqa: F811
+def test_officer_who_has_only_a_latin_name_is_asked_once(site, status):
     def appoint(session, actor):
         person = create_person(session, actor, email="ida@guild.example", name="Ida Moss", language="en")
         add_seat(

@@ -7,13 +7,12 @@ import pytest
 
 from portal import db
 from portal.signoffs.rounds.closing import cancel_round
-from tests.signoffs.scenario import create_test_campaign
 from tests.signoffs.views.browsing import open_link, sign
-from tests.support.scenarios import link_signer, voting_site
+from tests.support.scenario import create_test_campaign
+from tests.support.scenarios import voting_site
 from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
 from tests.support.signoffs.code_sessions import expire_sessions, start_session
 
-site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 TYPED = {"title": "Director", "naming": "unnamed", "listing": "withheld", "corrections": None}
 
 

@@ -8,10 +8,8 @@ from portal import db
 from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.service import load_submission_rows
 from tests.signoffs.views.browsing import open_link, sign
-from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import get_answer, request_signer
 
-site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 PAT = "pat@lark.example"
 
 

@@ -11,10 +11,8 @@ from portal.campaigns.participation import ensure_joined
 from portal.core.actor import system_actor
 from portal.rehearsal.scenario import PASSWORD
 from portal.signoffs.rounds.closing import cancel_round, close_due_rounds
-from tests.faults.clients import hidden_fields
-from tests.signoffs.requests.helpers import prove_address
-from tests.signoffs.scenario import STRICT
-from tests.support.scenarios import voting_site
+from tests.support.html_checks import hidden_fields
+from tests.support.scenario import STRICT
 from tests.support.scenarios.link_signer import (
     EMAIL,
     Signer,
@@ -22,13 +20,9 @@ from tests.support.scenarios.link_signer import (
     read_defaults,
     read_secrets,
     request_signer,
-    round_id,
 )
 from tests.support.scenarios.voting_site import SIGN, open_vote
-
-__all__ = ["round_id"]  # fixtures
-
-site = voting_site.site  # the fixture
+from tests.support.signoffs.requests import prove_address
 
 
 def test_signing_by_link_keeps_answer_after_wrong_code_and_ends_at_receipt(site, round_id):

@@ -11,13 +11,7 @@ from tests.support.pdf_files import make_pdf
 from tests.support.rendering import assert_no_statements_while_rendering
 from tests.support.scenarios import ways_in
 from tests.support.scenarios.finished_pdf import publish_pdf
-from tests.support.sending import link_visitor
-from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_visitor import JANE, Visitor, circulate, revise
-
-__all__ = ["app", "office"]
-
-letter, acme = link_visitor.letter, ways_in.acme  # the fixtures
 
 
 def check_page(visitor, path, text):

@@ -23,15 +23,13 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.tally import list_signoff_history
 from portal.web import code_sessions
-from tests.letters.register.issued import issue_open_vote
-from tests.signoffs.requests.helpers import configure, open_vote, read_secret
-from tests.signoffs.scenario import create_test_campaign
 from tests.signoffs.views.browsing import Page, sign
-from tests.support.scenarios import link_signer, voting_site
+from tests.support.letters.issued import issue_open_vote
+from tests.support.scenario import create_test_campaign
 from tests.support.scenarios.link_signer import EMAIL, get_answer, read_secrets
 from tests.support.sessions import client_for, ensure_authenticator, restore_step_up
+from tests.support.signoffs.requests import configure, open_vote, read_secret
 
-site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 RECEIPT, ASKS_CODE, WHICH = "Your answer has been recorded.", "Check your email", "Which company"
 OTHER_REQUEST = "also asked to sign this letter for another company"
 CASE_PATHS = ("/rounds/", "/campaigns/", "/drafts/", "/revisions/")

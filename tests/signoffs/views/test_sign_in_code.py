@@ -9,16 +9,14 @@ from portal import db
 from portal.identity.models import SignInSession
 from portal.identity.people.service import get_people
 from portal.members.models import Member
-from tests.signoffs.requests.helpers import create_account
-from tests.signoffs.scenario import create_test_campaign
 from tests.signoffs.views.browsing import Page, open_link
-from tests.support.scenarios import link_signer, voting_site
+from tests.support.scenario import create_test_campaign
 from tests.support.scenarios.link_signer import EMAIL, get_answer, read_secrets, request_signer
 from tests.support.scenarios.voting_site import open_vote
 from tests.support.sessions import ensure_authenticator, restore_step_up
+from tests.support.signoffs.requests import create_account
 from tests.support.signoffs.signature_requests import request_signature
 
-site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 pytestmark = pytest.mark.integration
 RECEIPT = "Your answer has been recorded."
 

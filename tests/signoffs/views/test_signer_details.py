@@ -14,7 +14,6 @@ from portal.signoffs.answers.history import get_job_title_in_any_case
 from portal.signoffs.requests import service as requests
 from portal.works.submissions.latest import get_latest_submission
 from tests.signoffs.views.browsing import Page, open_link, sign
-from tests.support.scenarios import voting_site
 from tests.support.scenarios.link_signer import EMAIL, get_answer, request_signer
 from tests.support.scenarios.office import LETTER, Office
 from tests.support.scenarios.voting_site import SIGN, open_vote
@@ -23,7 +22,6 @@ from tests.support.stubs import replace_function
 
 pytestmark = pytest.mark.variation
 
-site = voting_site.site  # the fixture
 CHOICES = {"naming": "public", "works_choice": "none"}
 
 

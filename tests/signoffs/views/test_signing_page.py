@@ -10,15 +10,12 @@ from portal import db
 from portal.campaigns import participation
 from portal.signoffs.rounds.closing import cancel_round
 from portal.works.submissions.latest import get_latest_submission
-from tests.faults.clients import hidden_fields
-from tests.lib.pdf.poppler import extract_pdf_text
-from tests.signoffs.views.participants import set_invited
-from tests.support.scenarios import voting_site
+from tests.support.html_checks import hidden_fields
+from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.scenarios.link_signer import get_answer, read_defaults
 from tests.support.scenarios.voting_site import SIGN, open_vote
+from tests.support.signoffs.participants import set_invited
 from tests.support.stubs import replace_function
-
-site = voting_site.site  # the fixture
 
 
 def has_joined(site, n=0):

@@ -8,12 +8,10 @@ import pytest
 from portal import db
 from portal.works.submissions.service import load_submission_rows
 from tests.signoffs.views.browsing import answer_questions, open_link, read_questions
-from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
 from tests.support.signoffs.code_sessions import start_session
 
 pytestmark = pytest.mark.integration
-site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 ANSWER = {"title": "Director", "naming": "public"}
 TEXT = "Films:\n1. Night Ferry\n3. Day Ferry\nNone"
 TABLE = "曲名\t作曲者\tISMN\nSnu\tAda Quill\t\nMoon\tRin Oda\t979-0-2600-0043-8"

@@ -8,10 +8,9 @@ from portal.core.permissions import Role
 from portal.members.accounts import disable_person
 from portal.members.registry.service import get_association, set_association
 from portal.members.seats.service import list_person_seats, make_seat
-from tests.signoffs.scenario import BOTH_LEVELS
-from tests.support.scenarios.voting_site import open_vote, site
+from tests.support.scenario import BOTH_LEVELS
+from tests.support.scenarios.voting_site import open_vote
 
-__all__ = ["site"]  # fixtures
 pytestmark = pytest.mark.variation
 
 

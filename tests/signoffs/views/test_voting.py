@@ -10,12 +10,10 @@ from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.signoffs.rounds.queries import find_carried_round
 from portal.signoffs.tally import current_signoffs
-from tests.signoffs.rounds.review_form import read_review_form
-from tests.signoffs.scenario import BOTH_LEVELS, DUE, EXAMPLE, LATER, STRICT
-from tests.support.scenarios.voting_site import SIGN, open_vote, site
+from tests.support.scenario import BOTH_LEVELS, DUE, EXAMPLE, LATER, STRICT
+from tests.support.scenarios.voting_site import SIGN, open_vote
 from tests.support.sessions import ensure_authenticator, restore_step_up
-
-__all__ = ["site"]  # fixtures
+from tests.support.signoffs.review_form import read_review_form
 
 
 @pytest.mark.integration
@@ -128,7 +126,7 @@ def test_incomplete_answer_is_redisplayed_with_error(site):
 
 @pytest.mark.integration
 def test_signing_page_rejects_stale_works_list(site):
-    from tests.signoffs.scenario import make_submission
+    from tests.support.scenario import make_submission
 
     round_id = open_vote(site)
     path, signatory = f"/rounds/{round_id}/sign", site.member(0)

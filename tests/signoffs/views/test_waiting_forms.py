@@ -13,12 +13,10 @@ from portal.signoffs.views import waiting_forms
 from portal.web.installation import TEMP_FILES_KEY
 from portal.web.unsent_forms import read_entries
 from tests.signoffs.views.browsing import open_link
-from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
 from tests.support.signoffs.signature_requests import request_signature
 from tests.support.stubs import replace_function
 
-site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 TYPED = {"title": "Harbourmaster", "naming": "unnamed", "listing": "withheld", "corrections": None}
 
 

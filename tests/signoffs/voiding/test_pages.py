@@ -16,8 +16,12 @@ from portal.signoffs.requests.codes import send_code
 from portal.signoffs.requests.grants import declare_authority
 from portal.signoffs.tally import list_signoff_history
 from portal.signoffs.voiding.service import review_approvals
-from tests.signoffs.requests.conftest import draft, vote
-from tests.signoffs.requests.helpers import (
+from tests.support.members.authority_claims import newest_token
+from tests.support.members.handover import hand_over
+from tests.support.queued_mail import list_mail
+from tests.support.scenarios.link_signer import get_signer_actor
+from tests.support.scenarios.offline_answers import add_user
+from tests.support.signoffs.requests import (
     EMAIL,
     PASSWORD,
     anonymous_actor,
@@ -28,15 +32,7 @@ from tests.signoffs.requests.helpers import (
     send_request,
     start_code_session,
 )
-from tests.support.members.authority_claims import newest_token
-from tests.support.members.handover import hand_over
-from tests.support.queued_mail import list_mail
-from tests.support.scenarios.link_signer import get_signer_actor
-from tests.support.scenarios.offline_answers import add_user
-from tests.support.scenarios.voting_site import site
 from tests.support.signoffs.voiding import REASON, void
-
-__all__ = ["draft", "site", "vote"]
 
 
 def get_seat(scenario, member):

@@ -24,22 +24,13 @@ from portal.signoffs.receipts.pdf import render_receipt_pdf
 from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from portal.signoffs.receipts.verification import verify_logged, verify_proof_document
 from portal.signoffs.voiding.service import VOID_LOG_KIND
-from tests.letters.world import open_test_installation
-from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.installations import open_test_installation
+from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.queued_mail import list_mail
-from tests.support.scenarios.offline_answers import (
-    LATER,
-    confirm,
-    get_current_signoffs,
-    record_answer,
-    voting,
-)
+from tests.support.scenarios.offline_answers import LATER, confirm, get_current_signoffs, record_answer
 from tests.support.scenarios.round_progress import MAJORITY_OF_ANSWERS
 from tests.support.signoffs.email_samples import MAIL
-from tests.support.signoffs.receipt_key import key
 from tests.support.signoffs.voiding import REASON, void
-
-__all__ = ["key", "voting"]
 
 RESERVATION = {"section_id": "law", "text": "Softer, please."}
 
@@ -176,30 +167,32 @@ def test_letter_omits_voided_company_and_certificate_gives_reason(scenario, tmp_
 
 
 @pytest.mark.integration
-def test_receipts_of_voided_approval_are_marked_void_and_verify(scenario, key):
+def test_receipts_of_voided_approval_are_marked_void_and_verify(scenario, receipt_key):
     def get_proof(signoff):
-        return db.read(signoffs.get_proof_document, scenario.staff, signoff_id=signoff.id, vkey=key.vkey)
+        return db.read(
+            signoffs.get_proof_document, scenario.staff, signoff_id=signoff.id, vkey=receipt_key.vkey
+        )
 
     scenario.open()
     approval, other = scenario.sign(0).signoff, scenario.sign(1).signoff
-    db.run(log.sign_checkpoint, system_actor(scenario.staff.at), key=key)
+    db.run(log.sign_checkpoint, system_actor(scenario.staff.at), key=receipt_key)
     before = get_proof(approval)
     voiding = void(scenario, approval).signoff
     assert get_proof(approval) is None
-    db.run(log.sign_checkpoint, system_actor(scenario.staff.at), key=key)
-    assert verify_logged(before, key.vkey)
+    db.run(log.sign_checkpoint, system_actor(scenario.staff.at), key=receipt_key)
+    assert verify_logged(before, receipt_key.vkey)
     for proof in (get_proof(approval), get_proof(voiding)):
-        output = "\n".join(verify_proof_document(proof, key.vkey).lines("en"))
+        output = "\n".join(verify_proof_document(proof, receipt_key.vkey).lines("en"))
         assert REASON in output
         pdf = render_receipt_pdf(proof, "en")
-        assert verify_receipt_pdf(pdf, proof, key.vkey).is_valid
+        assert verify_receipt_pdf(pdf, proof, receipt_key.vkey).is_valid
         text = extract_pdf_text(pdf, "-raw")
         assert "VOID." in text
         assert "Withdrew" not in text
 
     proof = get_proof(approval)
-    assert not verify_receipt_pdf(layout_v1.render_pdf(proof, "en"), proof, key.vkey).is_valid
-    assert not verify_logged({**get_proof(other), "voiding": proof["voiding"]}, key.vkey)
+    assert not verify_receipt_pdf(layout_v1.render_pdf(proof, "en"), proof, receipt_key.vkey).is_valid
+    assert not verify_logged({**get_proof(other), "voiding": proof["voiding"]}, receipt_key.vkey)
     altered = copy.deepcopy(proof)
     altered["voiding"]["receipt"]["act"]["reason"] = "Another reason."
-    assert not verify_logged(altered, key.vkey)
+    assert not verify_logged(altered, receipt_key.vkey)

@@ -15,8 +15,8 @@ from portal.api.webhooks import service as webhooks
 from portal.audit import log
 from portal.core.actor import Actor, system_actor
 from portal.core.permissions import Role
-from tests.application.rows import insert
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
+from tests.support.rows import insert
 
 KEY = "k" * 32
 SYSTEM = system_actor(datetime(2026, 11, 21, 3, 4, 5, tzinfo=UTC))

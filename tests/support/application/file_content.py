@@ -3,7 +3,7 @@
 import io
 import zipfile
 
-from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.pdf.poppler import extract_pdf_text
 
 
 def read_content(data):

@@ -13,7 +13,7 @@ from email.message import EmailMessage
 from functools import lru_cache
 from pathlib import Path
 
-from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.pdf.poppler import extract_pdf_text
 
 _JSON_ESCAPES = re.compile(r"(?:\\u[0-9a-fA-F]{4})+")
 

@@ -17,11 +17,11 @@ from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.identity.people.service import create_person
 from portal.members.seats.service import add_seat
-from tests.application.crawl import SimilarUrlFilter, resolve_local_url
 from tests.support.audit.contents import read_emails
+from tests.support.client import CODE_PATTERN
+from tests.support.crawl import SimilarUrlFilter, resolve_local_url
 from tests.support.sessions import client_for, ensure_authenticator
 from tests.support.tiers import PATIENCE
-from tests.upgrade.client import CODE_PATTERN
 
 _NOT_CRAWLED = re.compile(r"/(static|help|inbox|sign-in|styleguide|account|api/docs)\b")
 """These say nothing about a case, apart from the test inbox and the demo's list of accounts."""

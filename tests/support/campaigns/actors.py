@@ -7,8 +7,8 @@ from portal import db
 from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from tests.application.rows import insert
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
+from tests.support.rows import insert
 
 AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 

@@ -2,9 +2,6 @@
 
 from pathlib import Path
 
-import pytest
-
-from portal import db
 from portal.app import create_app
 from portal.config.environment import from_environment
 from portal.letters.installation import Installation
@@ -15,11 +12,3 @@ def use_installation(data: Path) -> Installation:
     app = create_app(from_environment({"RENSHO_DATA": str(data)}))
     installation: Installation = app.extensions["rensho-installation"]
     return installation
-
-
-@pytest.fixture(autouse=True)
-def close_database():
-    yield
-    if db.engines._current is not None:
-        db.get_database().dispose()
-        db.set_database(None)

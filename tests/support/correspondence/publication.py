@@ -9,7 +9,7 @@ from flask import Flask
 
 from portal import db
 from portal.core.actor import system_actor
-from tests.correspondence.conftest import SEALED, CorrespondenceFixture
+from tests.support.correspondence.rows import SEALED, CorrespondenceFixture
 
 
 def unpacked(response) -> dict[str, bytes]:

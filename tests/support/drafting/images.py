@@ -1,6 +1,6 @@
 """Find the images in a page's letter."""
 
-from tests.application.html_checks import page
+from tests.support.html_checks import page
 
 
 def list_image_urls(response):

@@ -3,7 +3,7 @@
 from portal import db
 from portal.core.permissions import Role
 from portal.identity.people.service import create_person
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 
 
 def create_user(role, name):

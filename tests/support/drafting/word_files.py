@@ -5,8 +5,8 @@ import io
 from PIL import Image
 
 from portal.drafting.docx.structure import R, W
-from tests.drafting.docx.word_editor import read_part, repack_docx
-from tests.drafting.letters import ENGLISH, export_to_word, import_document
+from tests.support.drafting.letters import ENGLISH, export_to_word, import_document
+from tests.support.drafting.word_editor import read_part, repack_docx
 
 EXPORT = export_to_word(import_document(ENGLISH))
 NUMBERING = """<w:abstractNum w:abstractNumId="1">

@@ -10,9 +10,9 @@ from portal.document.document import Block, BlockKind, Document, FinishedPdf, Se
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record.schema import EditionKind
 from portal.lib.pdf.images import read_image
-from tests.letters.forgeries.genuine import CHART
-from tests.letters.pdf.form_records import strip_whitespace
-from tests.letters.seal_examples import make_example_projection
+from tests.support.letters.form_records import strip_whitespace
+from tests.support.letters.record_examples import CHART
+from tests.support.letters.seal_examples import make_example_projection
 
 FIRST_PAGE = 3
 """The object number of the upload's first page."""

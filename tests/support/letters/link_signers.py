@@ -5,16 +5,16 @@ import pytest
 from portal import db
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.service import load_revision
-from tests.letters.register.issued import issue_letter
-from tests.signoffs.requests.helpers import open_vote
-from tests.signoffs.scenario import CONSENTS, start_of_minute
+from tests.support.letters.issued import issue_letter
 from tests.support.queued_mail import list_mail
+from tests.support.scenario import CONSENTS
 from tests.support.scenario_snapshots import run_or_restore
+from tests.support.signoffs.requests import open_vote
 
 
 @pytest.fixture
-def issued(app, make_scenario):
-    return run_or_restore(issue_letter, app, make_scenario(at=start_of_minute()))
+def issued_by_link(app, make_scenario):
+    return run_or_restore(issue_letter, app, make_scenario(now=True))
 
 
 def list_recipients(template):

@@ -1,7 +1,7 @@
 """Render a letter's body, such as a table of several pages."""
 
 from portal.letters.pdf.letter import render_letter_pdf
-from tests.lib.pdf.examples import make_sample_letter
+from tests.support.pdf.examples import make_sample_letter
 
 RECORD, SCHEDULE = make_sample_letter(languages=("en",))
 LONG_TABLE = "\n".join(

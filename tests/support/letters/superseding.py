@@ -5,7 +5,7 @@ from datetime import timedelta
 from portal import db
 from portal.letters import service
 from portal.letters.issuance import service as issuance
-from tests.signoffs.scenario import AT
+from tests.support.scenario import AT
 
 
 def issued(scenario, installation, days):

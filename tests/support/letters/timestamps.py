@@ -1,6 +1,12 @@
 """Verify a seal's time stamp."""
 
-from tests.letters.seal_examples import LOG, get_test_sealer, make_log_entry, make_log_proof, render_stub_pdf
+from tests.support.letters.seal_examples import (
+    LOG,
+    get_test_sealer,
+    make_log_entry,
+    make_log_proof,
+    render_stub_pdf,
+)
 from tests.support.verification import verify_bytes
 
 

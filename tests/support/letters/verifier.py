@@ -4,10 +4,10 @@ from dataclasses import dataclass
 
 from portal.core.digest import digest_bytes
 from portal.letters.verification.verifier import verify_in_subprocess
-from tests.letters.seal_examples import LOG, get_test_sealer, make_sealed_letter, render_stub_pdf
+from tests.support.letters.seal_examples import LOG, get_test_sealer, make_sealed_letter, render_stub_pdf
 from tests.support.verification import verify_bytes
 
-STUB_RENDERER = "tests.letters.seal_examples:render_stub_pdf"
+STUB_RENDERER = "tests.support.letters.seal_examples:render_stub_pdf"
 
 
 def verify(

@@ -4,8 +4,8 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.members.seats import service as seats
-from tests.conftest import make_actor
-from tests.members.conftest import AT, give_seat, make_member, make_person
+from tests.support.actors import make_actor
+from tests.support.members.factories import AT, give_seat, make_member, make_person
 
 
 def actor_for(person, *roles, member=None, at=AT):
@@ -37,6 +37,6 @@ class World:
 
 def newest_token():
     from portal.notifications import mailer
-    from tests.members.conftest import read_invitation_tokens
+    from tests.support.members.factories import read_invitation_tokens
 
     return read_invitation_tokens(mailer.get_mailer().backend.folder)[-1]

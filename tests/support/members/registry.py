@@ -10,16 +10,17 @@ from portal.core.permissions import Role
 from portal.identity.people.service import create_person
 from portal.members.registry.service import set_association
 from portal.members.seats.service import add_seat
-from tests.identity.pages import Browser, small_app
-from tests.members.conftest import ASSOCIATION, PASSWORD
+from tests.support.app import create_test_app
+from tests.support.members.factories import ASSOCIATION, PASSWORD
+from tests.support.pages import Browser
 
 NOW = datetime.now(UTC)
 
 
 @pytest.fixture
-def app(database, tmp_path):
+def registry_app(database, tmp_path):
     actor = system_actor(NOW)
-    app = small_app(tmp_path)
+    app = create_test_app(tmp_path)
     db.run(set_association, actor, **ASSOCIATION)
     for email, roles in (
         ("sakura@alliance.example", [Role.administrator, Role.case_manager]),
@@ -40,8 +41,8 @@ def app(database, tmp_path):
 
 
 @pytest.fixture
-def staff(app):
-    browser = Browser(app)
+def registrar(registry_app):
+    browser = Browser(registry_app)
     browser.sign_in("sakura@alliance.example", PASSWORD)
     return browser
 

@@ -2,12 +2,10 @@
 
 from datetime import UTC, datetime
 
-import pytest
 import sqlalchemy as sa
 
 from portal import db
 from portal.notifications.models import Message, MessageState
-from tests.signoffs.requests.helpers import open_vote
 
 
 def execute(statement):
@@ -21,8 +19,3 @@ def fail(*templates, error="550 5.4.5 Daily user sending limit exceeded", **valu
     values = {"state": MessageState.failed, "last_error": error, "next_at": datetime.now(UTC), **values}
     execute(queued.where(Message.template.in_(templates)).values(**values))
     execute(queued.values(state=MessageState.sent))
-
-
-@pytest.fixture
-def vote(site):
-    return open_vote(site.scenario)

@@ -6,15 +6,16 @@ from pathlib import Path
 
 import pytest
 
-from portal import db
+from portal import app, db
 from portal.core.actor import system_actor
 from portal.core.ids import new_id
+from portal.evidence import service as evidence
 from portal.letters.installation import Installation, open_installation
+from portal.letters.issuance import service as issuance
 from portal.ops.backup import create
 from portal.ops.backup import recovery as backup_recovery
-from tests.conftest import _postgres
-from tests.letters.world import _build_settings
-from tests.ops.backup.conftest import stamp_head_revision
+from tests.support.databases import copy_postgres_template, stamp_revision
+from tests.support.installations import _build_settings
 
 PASSPHRASE = "three words and some more"
 
@@ -25,7 +26,7 @@ def system(**later):
 
 
 def back_up(database, installation: Installation, path: Path) -> Path:
-    stamp_head_revision(database)
+    stamp_revision(database)
     create.create_backup(path, system(), installation=installation, passphrase=PASSPHRASE)
     return path
 
@@ -37,7 +38,7 @@ def recover(path: Path, installation: Installation, actor=None, **arguments):
 
 
 @pytest.fixture
-def create_empty_installation(request, tmp_path):
+def create_migrated_installation(request, tmp_path):
     """Yield a factory for empty installations. They start from the template, which saves the migrations."""
     databases: list[db.Database] = []
 
@@ -48,11 +49,31 @@ def create_empty_installation(request, tmp_path):
             path = shutil.copyfile(request.getfixturevalue("sqlite_template"), folder / "rensho.db")
             databases.append(db.Database(f"sqlite:///{path}"))
         else:
-            databases.append(_postgres(request))
+            databases.append(copy_postgres_template(request))
         db.set_database(databases[-1])
-        stamp_head_revision(databases[-1])
+        stamp_revision(databases[-1])
         return open_installation(_build_settings(folder))
 
     yield make
     for database in databases:
         database.dispose()
+
+
+def carry_and_issue(scenario, installation: Installation) -> None:
+    """Approve, countersign, issue and seal the letter of the scenario's open round."""
+    for exhibit in db.read(evidence.list_exhibits, scenario.staff, campaign_id=scenario.campaign_id):
+        installation.files.put(str(exhibit.number).encode())  # The scenario stores only the digest.
+    scenario.carry(answers_checked=True)  # After a recovery, staff must confirm this.
+    scenario.countersign()
+    db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        installation=installation,
+        accept_empty_annex=True,
+        accept_restored=True,
+    )
+    worker = app.make_worker(installation)
+    worker._schedule = ()
+    while worker.run_once(scenario.staff.at):
+        pass

@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 from portal import db
 from portal.core.actor import system_actor
 from portal.ops.settings import changes, seals
-from tests.ops.settings.fakes import PASSPHRASE, make_certificate_file
+from tests.support.ops.fakes import PASSPHRASE, make_certificate_file
 
 SYSTEM = system_actor(datetime.now(UTC))
 

@@ -8,8 +8,9 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.members.registry.service import set_association
-from tests.identity.pages import Browser, small_app
-from tests.members.conftest import ASSOCIATION, PASSWORD
+from tests.support.app import create_test_app
+from tests.support.members.factories import ASSOCIATION, PASSWORD
+from tests.support.pages import Browser
 from tests.support.servers import free_port
 from tests.support.staff import add_staff
 
@@ -31,7 +32,7 @@ def open_portal(sqlite_database, tmp_path):
     add_staff(ADMIN, Role.administrator, Role.case_manager, password=PASSWORD)
 
     def open_with(**changes) -> Browser:
-        browser = Browser(small_app(tmp_path, **changes))
+        browser = Browser(create_test_app(tmp_path, **changes))
         browser.sign_in(ADMIN, PASSWORD)
         browser.post("/language", page="/settings", language="en")
         return browser
@@ -40,7 +41,7 @@ def open_portal(sqlite_database, tmp_path):
 
 
 @pytest.fixture
-def browser(open_portal) -> Browser:
+def administrator(open_portal) -> Browser:
     return open_portal()
 
 

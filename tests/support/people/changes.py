@@ -7,8 +7,8 @@ from portal.members.people import service as people
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.registry.service import get_member
 from portal.people.listing import list_people
-from tests.signoffs.requests.helpers import EMAIL
 from tests.support.sessions import client_for
+from tests.support.signoffs.requests import EMAIL
 
 KANA = CompanyPerson(EMAIL, "Kana Mori", "Counsel")
 RIN = CompanyPerson("rin@company.example", "Rin Oda")

@@ -11,8 +11,8 @@ from portal.drafting import working_copy
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections import edits, objections
 from portal.signoffs.corrections import service as corrections
-from tests.conftest import make_actor
-from tests.signoffs.scenario import AT
+from tests.support.actors import make_actor
+from tests.support.scenario import AT
 
 HOUR = timedelta(hours=1)
 WINDOW = 48 * HOUR

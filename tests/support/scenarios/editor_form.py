@@ -2,8 +2,8 @@
 
 from portal import db
 from portal.drafting import working_copy
-from tests.application.html_checks import page
-from tests.signoffs.scenario import SignoffScenario
+from tests.support.html_checks import page
+from tests.support.scenario import SignoffScenario
 
 
 def get_form_fields(html: str) -> dict[str, str]:

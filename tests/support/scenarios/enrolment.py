@@ -5,7 +5,7 @@ from dataclasses import replace
 from portal import db
 from portal.members.invitations.answers import accept_invitation
 from portal.members.invitations.dto import find_account
-from tests.signoffs.requests.helpers import PASSWORD, proven_invitee
+from tests.support.signoffs.requests import PASSWORD, proven_invitee
 
 
 def accept_as_invitee(token, email, at):

@@ -9,17 +9,12 @@ from portal import db
 from portal.evidence import service as evidence
 from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
-from tests.works.sample_lists import AT, WorksScenario, make_works_scenario
+from tests.support.works.sample_lists import AT
 
 
 @pytest.fixture
 def files(tmp_path: Path) -> FileStore:
     return FileStore(FolderBackend(tmp_path / "files"))
-
-
-@pytest.fixture
-def scenario(database) -> WorksScenario:
-    return make_works_scenario()
 
 
 def add(scenario, files, actor=None, **changes):

@@ -6,7 +6,7 @@ import zipfile
 from datetime import UTC, datetime, timedelta
 
 from portal.worker import make_worker
-from tests.application.small_app import submit
+from tests.support.app import submit
 
 
 def read_csv(data):

@@ -11,10 +11,10 @@ from portal import db
 from portal.app import create_app
 from portal.config.environment import from_environment
 from portal.core.ids import new_id
-from tests.application.html_checks import ValidatingClient, links, page
-from tests.cli.runner import run_command
-from tests.conftest import empty_postgres
-from tests.upgrade.client import Browser
+from tests.support.cli.runner import run_command
+from tests.support.client import Browser
+from tests.support.databases import empty_postgres
+from tests.support.html_checks import ValidatingClient, links, page
 
 PASSWORD = "paper boats under the bridge"
 
@@ -57,7 +57,7 @@ def run_worker(app: Flask) -> None:
 
 
 @pytest.fixture(params=["sqlite", pytest.param("postgres", marks=pytest.mark.postgres)])
-def installation(request, tmp_path):
+def new_portal(request, tmp_path):
     """Return the application after ``rensho init --admin``, and the path of that invitation."""
     env = {"DATABASE_URL": empty_postgres(request, "t" + new_id())} if request.param == "postgres" else {}
     output = run_command(tmp_path, "init", "--admin", "sakura@alliance.example", **env).stdout

@@ -11,8 +11,8 @@ from portal.members.invitations import answers
 from portal.members.invitations.answers import accept_invitation
 from portal.members.invitations.service import invite_person
 from portal.members.registry.service import set_association
-from tests.conftest import make_actor
-from tests.members.conftest import ASSOCIATION, AT, PASSWORD, make_member, make_person
+from tests.support.actors import make_actor
+from tests.support.members.factories import ASSOCIATION, AT, PASSWORD, make_member, make_person
 
 _NUMBERS = itertools.count()
 STAFF_ROLES = (Role.case_manager, Role.administrator)

@@ -15,9 +15,9 @@ from portal.signoffs.requests import service as requests
 from portal.web.context import current_actor
 from portal.wiring.current_user import load_user
 from portal.works.submissions.latest import get_latest_submission
-from tests.faults.clients import hidden_fields
-from tests.signoffs.requests.helpers import start_code_session
-from tests.signoffs.views.participants import set_invited
+from tests.support.html_checks import hidden_fields
+from tests.support.signoffs.participants import set_invited
+from tests.support.signoffs.requests import start_code_session
 from tests.support.stubs import replace_function
 
 EMAIL = "counsel@company.example"

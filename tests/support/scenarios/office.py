@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 
+import pytest
 import sqlalchemy as sa
 
 from portal import db
@@ -19,10 +20,10 @@ from portal.sending import service as sending
 from portal.sending.drafts import create_letter
 from portal.sending.review import build_review
 from portal.sending.signers import read_signer_table
-from tests.conftest import make_actor
-from tests.signoffs.scenario import start_of_minute
+from tests.support.actors import make_actor
 from tests.support.arguments import sending_arguments
 from tests.support.db_snapshots import fill_or_restore
+from tests.support.scenario import start_of_minute
 
 LETTER = "# Harbour fees\n\nDear Minister,\n\nPlease keep the fees as they are.\n\nYours sincerely,"
 LINES = "ACME, Jane Smith, jane@acme.example\n株式会社青空, 山田 太郎, yamada@aozora.example"
@@ -111,3 +112,13 @@ def restore_office():
     staff, now = office.staff, datetime.now(UTC).replace(microsecond=0)
     office.staff = make_actor(*ROLES, person_id=staff.person_id, at=now, person_name=staff.person_name)
     return office
+
+
+@pytest.fixture
+def office(app, sqlite_database):
+    return restore_office()
+
+
+@pytest.fixture
+def office_on_each_database(app):
+    return restore_office()

@@ -15,10 +15,10 @@ from portal.members.seats.service import add_seat
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.tally import current_signoffs
-from tests.conftest import make_actor
-from tests.members.conftest import make_person
-from tests.signoffs.scenario import AT
+from tests.support.actors import make_actor
 from tests.support.arguments import make_offline_entry
+from tests.support.members.factories import make_person
+from tests.support.scenario import AT
 
 PDF = b"%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n"
 LATER = AT + timedelta(hours=2)

@@ -34,9 +34,9 @@ def run_concurrently(*jobs):
 
 
 def _postgres_database(request):
-    from tests.conftest import _postgres
+    from tests.support.databases import copy_postgres_template
 
-    database = _postgres(request)
+    database = copy_postgres_template(request)
     db.set_database(database)
     return database
 

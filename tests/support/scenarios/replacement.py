@@ -23,13 +23,13 @@ from portal.sending.signers import Signer
 from portal.signoffs import jobs
 from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.receipts.document import DisplayedDigests
-from tests.conftest import make_actor
-from tests.signoffs.requests.helpers import client_with, configure, read_secret
-from tests.signoffs.scenario import CONSENTS
+from tests.support.actors import make_actor
 from tests.support.arguments import make_submitted
+from tests.support.scenario import CONSENTS
 from tests.support.scenarios.enrolment import accept_as_invitee
 from tests.support.scenarios.office import LETTER, restore_office
 from tests.support.sessions import ensure_authenticator, next_code, restore_step_up, start_test_session
+from tests.support.signoffs.requests import client_with, configure, read_secret
 
 ACME = "Acme, Inc."
 KANA = CompanyPerson("legal@acme.example", "Kana Mori")

@@ -7,7 +7,7 @@ from portal.core.actor import system_actor
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds import progress
 from portal.signoffs.rounds.closing import close_due_rounds
-from tests.signoffs.scenario import AT
+from tests.support.scenario import AT
 
 MAJORITY_OF_ANSWERS = {"kind": "share", "more_than": "1/2", "of": "answered", "by": "members"}
 OUTSIDER = "counsel@company-2.example"

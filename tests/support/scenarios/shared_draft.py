@@ -12,8 +12,8 @@ from portal.drafting import working_copy
 from portal.drafting.discussion import proposal_queries
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
-from tests.application.small_app import client_of
-from tests.drafting.docx.word_editor import WordSimulator
+from tests.support.app import client_of
+from tests.support.drafting.word_editor import WordSimulator
 from tests.support.signing import read_submission
 
 

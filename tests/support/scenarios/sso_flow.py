@@ -10,20 +10,21 @@ from portal.core.ids import new_id
 from portal.identity import sessions
 from portal.identity.people.service import create_person
 from portal.identity.sso.providers import build_sso_config
-from tests.application.rows import insert
-from tests.identity.pages import Browser, small_app
-from tests.identity.sso.world import SsoWorld
+from tests.support.app import create_test_app
+from tests.support.pages import Browser
+from tests.support.rows import insert
 from tests.support.sessions import restore_step_up
+from tests.support.sso.world import SsoWorld
 
 PASSWORD = "four ginkgo leaves on my desk"
 
 
 @pytest.fixture
-def world(database, server, setup, tmp_path) -> SsoWorld:
-    app = small_app(tmp_path, base_url="http://localhost:8000")
+def sso_portal(database, mock_provider, sso_config, tmp_path) -> SsoWorld:
+    app = create_test_app(tmp_path, base_url="http://localhost:8000")
     restore_step_up(app)
     settings = app.extensions["rensho-settings"]
-    scenario = SsoWorld(server, build_sso_config(settings)).fill()
+    scenario = SsoWorld(mock_provider, build_sso_config(settings)).fill()
     scenario.app = app  # type: ignore[attr-defined]
     return scenario
 

@@ -7,11 +7,11 @@ from portal import db
 from portal.sending import service as sending
 from portal.sending.signers import read_signer_table
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
-from tests.identity.pages import small_app
-from tests.signoffs.rounds.review_form import read_review_form
+from tests.support.app import create_test_app
 from tests.support.arguments import circulation_arguments
 from tests.support.scenarios.office import LINES, restore_office
 from tests.support.sessions import client_for
+from tests.support.signoffs.review_form import read_review_form
 
 FOUR = f"{LINES}\nDelta GmbH, Dora Delta, dora@delta.example\nElm Books, Eli Elm, eli@elm.example"
 
@@ -21,7 +21,7 @@ class Unticking:
 
     def __init__(self, request):
         request.getfixturevalue("sqlite_database")
-        self.app = small_app(request.getfixturevalue("tmp_path") / "data")
+        self.app = create_test_app(request.getfixturevalue("tmp_path") / "data")
         self.office = restore_office()
         self.staff, self.letter_id = self.office.staff, self.office.letter.id
         self.client = client_for(self.app, self.staff.person_id)

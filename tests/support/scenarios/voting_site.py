@@ -15,10 +15,8 @@ from portal.members.seats.service import add_seat
 from portal.sending.review import build_review, check_review
 from portal.signoffs.models import Visibility
 from portal.signoffs.rounds.terms import RoundTerms
-from tests.application.html_checks import ValidatingClient
-from tests.conftest import make_actor
-from tests.identity.pages import small_app
-from tests.signoffs.scenario import DEADLINE, start_of_minute
+from tests.support.actors import make_actor
+from tests.support.scenario import DEADLINE
 from tests.support.sessions import client_for
 
 
@@ -57,10 +55,8 @@ class Site:
 
 
 @pytest.fixture
-def site(tmp_path, database, make_scenario):
-    app = small_app(tmp_path / "data")
-    app.test_client_class = ValidatingClient
-    return Site(app, make_scenario(3, at=start_of_minute()))
+def site(app, make_scenario):
+    return Site(app, make_scenario(3, now=True))
 
 
 SIGN = {"decision": "approve", "text": "y", "mandate": "y", "naming": "public", "listing": "public"}

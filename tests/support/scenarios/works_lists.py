@@ -1,7 +1,5 @@
 """Fixtures and helpers for a round whose members have real works lists."""
 
-from datetime import timedelta
-
 import pytest
 
 from portal import db
@@ -13,10 +11,7 @@ from portal.works.claims.service import mark_joint
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.lists.service import reopen_list, replace_rows
 from portal.works.submissions.service import submit_list
-from tests.application.html_checks import ValidatingClient
-from tests.identity.pages import small_app
-from tests.letters.world import open_test_installation
-from tests.signoffs.scenario import build_scenario, start_of_minute
+from tests.support.installations import open_test_installation
 from tests.support.matches import list_matches
 from tests.support.scenarios.voting_site import Site
 
@@ -27,23 +22,12 @@ OLD, SECRET, NEW = (
 
 
 @pytest.fixture
-def scenario(database, monkeypatch):
-    """Build a scenario with real works lists."""
-    scenario = build_scenario(at=start_of_minute())
-    scenario.submissions.clear()
-    monkeypatch.setattr("tests.signoffs.scenario.DEADLINE", scenario.staff.at + timedelta(days=14))
-    return scenario
-
-
-@pytest.fixture
-def site(tmp_path, scenario):
-    app = small_app(tmp_path / "data")
-    app.test_client_class = ValidatingClient
+def lists_site(app, scenario):
     return Site(app, scenario)
 
 
 @pytest.fixture
-def draft(tmp_path, scenario):
+def draft_record(tmp_path, scenario):
     """Return a function that builds the letter's record and works as issuing would."""
     installation = open_test_installation(tmp_path / "installation")
 
@@ -56,8 +40,8 @@ def draft(tmp_path, scenario):
 
 
 @pytest.fixture
-def schedule(draft):
-    return lambda: {work.title: work for work in draft()[1]}
+def schedule(draft_record):
+    return lambda: {work.title: work for work in draft_record()[1]}
 
 
 def run_as(scenario, member, use_case, **arguments):

@@ -16,12 +16,12 @@ from portal.notifications.models import Message
 from portal.sending import service as sending
 from portal.sending.drafts import create_letter
 from portal.sending.signers import read_signer_table
-from tests.application.html_checks import ValidatingClient
-from tests.signoffs.requests.helpers import anonymous_actor
 from tests.support.arguments import circulation_arguments
+from tests.support.html_checks import ValidatingClient
 from tests.support.scenarios.office import LETTER, LINES
 from tests.support.sessions import restore_step_up
 from tests.support.signing import read_submission
+from tests.support.signoffs.requests import anonymous_actor
 
 JANE, YAMADA = "jane@acme.example", "yamada@aozora.example"
 

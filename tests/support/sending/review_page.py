@@ -6,17 +6,15 @@ from urllib.parse import urljoin
 import lxml.html
 import pytest
 
-from tests.application.html_checks import ValidatingClient
-from tests.signoffs.rounds.review_form import read_review_form
 from tests.support.scenarios.office import LINES
 from tests.support.scenarios.signers_page import enter_signers
 from tests.support.scenarios.voting_site import Site
 from tests.support.signing import read_submission
+from tests.support.signoffs.review_form import read_review_form
 
 
 @pytest.fixture
-def site(app, office):
-    app.test_client_class = ValidatingClient
+def office_site(app, office):
     return Site(app, office)
 
 

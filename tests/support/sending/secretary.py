@@ -4,8 +4,8 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
-from tests.application.html_checks import read_text_areas
-from tests.upgrade.client import FormParser
+from tests.support.client import FormParser
+from tests.support.html_checks import read_text_areas
 
 NEW = "/letters/new"
 

@@ -10,7 +10,7 @@ from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
 from portal.signoffs.sign_on import links
-from tests.signoffs.requests.helpers import anonymous_actor
+from tests.support.signoffs.requests import anonymous_actor
 
 DETAILS = {
     "organisation": "Tide & <Quay> Trust",

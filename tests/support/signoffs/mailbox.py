@@ -6,8 +6,8 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.signoffs.requests import mailbox
-from tests.signoffs.requests.helpers import EMAIL, anonymous_actor
 from tests.support.scenarios.link_signer import read_secrets
+from tests.support.signoffs.requests import EMAIL, anonymous_actor
 
 
 def visitor(network=0, **later):

@@ -5,9 +5,9 @@ from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.members.registry.service import get_association, set_association
 from portal.members.seats.service import add_seat
-from tests.conftest import make_actor
-from tests.members.conftest import make_person
-from tests.signoffs.scenario import AT
+from tests.support.actors import make_actor
+from tests.support.members.factories import make_person
+from tests.support.scenario import AT
 
 
 def set_two_person_rule(scenario, enabled=True):

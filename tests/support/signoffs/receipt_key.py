@@ -6,5 +6,5 @@ from portal.audit.keys import load_or_make_signer
 
 
 @pytest.fixture
-def key(tmp_path):
+def receipt_key(tmp_path):
     return load_or_make_signer(tmp_path / "keys" / "log.key", "log.association.example")

@@ -3,7 +3,7 @@
 from portal import db
 from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.requests.grants import declare_authority
-from tests.signoffs.requests.helpers import answer
+from tests.support.signoffs.requests import answer
 
 
 def sign(vote, actor, **changes):

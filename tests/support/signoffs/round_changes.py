@@ -5,8 +5,8 @@ from datetime import timedelta
 
 from portal import db
 from portal.signoffs.rounds import extension
-from tests.signoffs.scenario import AT, DEADLINE, DUE
-from tests.signoffs.scenario import LATER as DUE_LATER
+from tests.support.scenario import AT, DEADLINE, DUE
+from tests.support.scenario import LATER as DUE_LATER
 
 LATER = DEADLINE + timedelta(days=7)
 

@@ -13,7 +13,7 @@ from portal.identity.sessions import load_session
 from portal.identity.sso.errors import OidcError
 from portal.identity.sso.login import AuthorizationResponse, complete_sso_flow, start_sso_reauthentication
 from portal.members.invitations.answers import SsoRegistryAdapter
-from tests.identity.sso.world import BROWSER, SsoWorld, make_anonymous_actor
+from tests.support.sso.world import BROWSER, SsoWorld, make_anonymous_actor
 
 
 def signed_in(world: SsoWorld, person_id: str = "", *, minutes: int = 0):

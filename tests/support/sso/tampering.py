@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from tests.identity.sso.mock_provider import ProviderFaults
+from tests.support.sso.mock_provider import ProviderFaults
 
 
 def with_claims(**changes: Any) -> ProviderFaults:

@@ -6,8 +6,8 @@ import re
 from portal import db
 from portal.works.lists.service import get_draft_works
 from portal.works.lists.uploads import get_upload_preview
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat, submit
+from tests.support.html_checks import page, text_of
 
 
 class WorksListPage:

@@ -8,8 +8,8 @@ from random import Random
 from urllib.parse import parse_qs, urlencode, urlsplit
 from zoneinfo import ZoneInfo
 
-from tests.identity.sso.mock_provider import MockProvider, ProviderFaults
 from tests.support.microsoft import MicrosoftMock
+from tests.support.sso.mock_provider import MockProvider, ProviderFaults
 from tests.walk import goals
 from tests.walk.actors import Actors, Step, Tab, advance_tab
 from tests.walk.browser import Browser, Offer

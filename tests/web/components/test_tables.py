@@ -32,12 +32,12 @@ from portal.web.components.tables import (
     toggle_sort,
 )
 from portal.works.fields.work import WorkKind, WorkRow
-from tests.application.html_checks import page, text_of
-from tests.application.rows import insert
-from tests.application.small_app import client_with_new_seat
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
+from tests.support.app import client_with_new_seat
+from tests.support.html_checks import page, text_of
+from tests.support.rows import insert
 from tests.support.statements import count_statements
-from tests.works.sample_lists import make_works_scenario
+from tests.support.works.sample_lists import make_works_scenario
 
 pytestmark = pytest.mark.both_databases
 

@@ -5,12 +5,6 @@ from datetime import UTC, date, datetime
 import pytest
 
 from portal.web.jinja import filters
-from tests.identity.pages import small_app
-
-
-@pytest.fixture
-def app(database, tmp_path):
-    return small_app(tmp_path)
 
 
 @pytest.fixture

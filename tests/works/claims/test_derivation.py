@@ -18,17 +18,12 @@ from portal.works.lists.service import reopen_list
 from portal.works.member_merge import move_member
 from portal.works.models import ClaimDecision, ListState
 from portal.works.submissions.latest import get_latest_submissions
-from tests.application.rows import insert
 from tests.bench.query_counter import count_queries
-from tests.conftest import make_actor
+from tests.support.actors import make_actor
 from tests.support.matches import list_matches
+from tests.support.rows import insert
 from tests.support.works.query_cost import count_sqlite_steps
-from tests.works.sample_lists import AT, MEMBER_ROLES, WorksScenario, make_works_scenario
-
-
-@pytest.fixture
-def scenario(database) -> WorksScenario:
-    return make_works_scenario()
+from tests.support.works.sample_lists import AT, MEMBER_ROLES, make_works_scenario
 
 
 def add_member(scenario):
@@ -78,33 +73,39 @@ def derive_from_whole_campaign(session, campaign_id, member_id, submission_id=No
 @pytest.mark.integration
 @pytest.mark.parametrize("seed", range(2))
 @pytest.mark.usefixtures("all_public")
-def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeypatch):
+def test_member_claims_equal_those_of_the_whole_campaign(works_scenario, seed, monkeypatch):
     rng = random.Random(seed)
-    actors = [add_member(scenario) for _ in range(6)]
+    actors = [add_member(works_scenario) for _ in range(6)]
     submissions = []
 
     def submit(actor):
-        db.run(reopen_list, actor, **scenario.scope(actor))
-        submissions.append(scenario.submit_works(actor, *(random_work(rng) for _ in range(4))))
+        db.run(reopen_list, actor, **works_scenario.scope(actor))
+        submissions.append(works_scenario.submit_works(actor, *(random_work(rng) for _ in range(4))))
 
     def answer(actor):
-        for claim in own_claims(scenario, actor):
+        for claim in own_claims(works_scenario, actor):
             choice = rng.choice(
                 [None, NOT_OURS, ClaimAnswer(ours=True), ClaimAnswer(ours=True, share=Fraction(2, 3))]
             )
             if choice:
-                db.run(service.answer_claims, actor, **scenario.scope(actor), keys=[claim.key], answer=choice)
+                db.run(
+                    service.answer_claims,
+                    actor,
+                    **works_scenario.scope(actor),
+                    keys=[claim.key],
+                    answer=choice,
+                )
 
     def settle(_actor):
         keys = [
             c.key
-            for c in read(scenario, service.derive_current_claims).claims
+            for c in read(works_scenario, service.derive_current_claims).claims
             if c.claimant_ids and rng.random() < 0.4
         ]
         db.run(
             service.settle_claims,
-            scenario.staff,
-            campaign_id=scenario.campaign_id,
+            works_scenario.staff,
+            campaign_id=works_scenario.campaign_id,
             reason="Credits.",
             keys=keys,
         )
@@ -125,13 +126,13 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
         decision.is_indexed = None
 
     def reopen(actor):
-        db.run(reopen_list, actor, **scenario.scope(actor))
+        db.run(reopen_list, actor, **works_scenario.scope(actor))
 
     def merge(actor):
         actors.remove(actor)
-        db.run(move_member, scenario.staff, twin_id=actor.member_id, kept_id=actors[0].member_id)
-        if scenario.list(actors[0]).open:
-            scenario.submit(actors[0])
+        db.run(move_member, works_scenario.staff, twin_id=actor.member_id, kept_id=actors[0].member_id)
+        if works_scenario.list(actors[0]).open:
+            works_scenario.submit(actors[0])
 
     def leave(actor):
         actors.remove(actor)
@@ -143,9 +144,9 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
 
     def observe():
         return (
-            [own_claims(scenario, actor) for actor in all_actors],
-            [read(scenario, service.count_open_claims, actor.member_id) for actor in all_actors],
-            [read(scenario, service.find_unowned_works, s.member_id, s.id) for s in submissions],
+            [own_claims(works_scenario, actor) for actor in all_actors],
+            [read(works_scenario, service.count_open_claims, actor.member_id) for actor in all_actors],
+            [read(works_scenario, service.find_unowned_works, s.member_id, s.id) for s in submissions],
         )
 
     all_actors = list(actors)
@@ -153,8 +154,8 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
         submit(actor)
     signed = {submission.member_id: submission.id for submission in submissions}
     answer(actors[0])
-    basis = read(scenario, service.capture_schedule_basis, signed)
-    frozen = read(scenario, service.build_works_schedule, signed, basis)
+    basis = read(works_scenario, service.capture_schedule_basis, signed)
+    frozen = read(works_scenario, service.build_works_schedule, signed, basis)
     steps = [
         *[answer] * 4,
         as_old_release(answer),
@@ -172,46 +173,52 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
         with monkeypatch.context() as patch:
             patch.setattr(service, "derive_member_claims", derive_from_whole_campaign)
             assert observed == observe()
-        unsettled = sum(not c.is_resolved for c in read(scenario, service.derive_current_claims).claims)
-        assert read(scenario, service.count_open_claims) == unsettled  # The stored count predates this step.
-        open_count.refresh_claim_counts(scenario.staff)
+        unsettled = sum(not c.is_resolved for c in read(works_scenario, service.derive_current_claims).claims)
+        assert (
+            read(works_scenario, service.count_open_claims) == unsettled
+        )  # The stored count predates this step.
+        open_count.refresh_claim_counts(works_scenario.staff)
         with count_queries() as queries:
-            assert read(scenario, service.count_open_claims) == unsettled
+            assert read(works_scenario, service.count_open_claims) == unsettled
         assert queries.statements == 1
     assert any(observed[0])
-    assert read(scenario, service.build_works_schedule, signed, basis) == frozen
+    assert read(works_scenario, service.build_works_schedule, signed, basis) == frozen
 
 
-def test_cached_claim_count_is_invalidated_by_list_decision_or_release(scenario, monkeypatch):
+def test_cached_claim_count_is_invalidated_by_list_decision_or_release(works_scenario, monkeypatch):
     def check(expected):
-        assert db.read(open_count.list_outdated_campaigns, scenario.staff) == [scenario.campaign_id]
-        assert read(scenario, service.count_open_claims) == expected
-        open_count.refresh_claim_counts(scenario.staff)
-        assert db.read(open_count.list_outdated_campaigns, scenario.staff) == []
-        assert read(scenario, service.count_open_claims) == expected
+        assert db.read(open_count.list_outdated_campaigns, works_scenario.staff) == [
+            works_scenario.campaign_id
+        ]
+        assert read(works_scenario, service.count_open_claims) == expected
+        open_count.refresh_claim_counts(works_scenario.staff)
+        assert db.read(open_count.list_outdated_campaigns, works_scenario.staff) == []
+        assert read(works_scenario, service.count_open_claims) == expected
 
-    scenario.submit_works(scenario.one, WorkRow("Mist"), WorkRow("Fog"))
-    assert db.read(open_count.list_outdated_campaigns, scenario.staff) == []
-    scenario.submit_works(scenario.other, WorkRow("Mist"))
+    works_scenario.submit_works(works_scenario.one, WorkRow("Mist"), WorkRow("Fog"))
+    assert db.read(open_count.list_outdated_campaigns, works_scenario.staff) == []
+    works_scenario.submit_works(works_scenario.other, WorkRow("Mist"))
     check(1)
-    scenario.submit_works(add_member(scenario), WorkRow("Fog"))
+    works_scenario.submit_works(add_member(works_scenario), WorkRow("Fog"))
     check(2)
-    db.run(service.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits.")
+    db.run(
+        service.settle_claims, works_scenario.staff, campaign_id=works_scenario.campaign_id, reason="Credits."
+    )
     check(0)
     monkeypatch.setattr(open_count, "__version__", "next")
     check(0)
 
 
 @pytest.mark.variation
-def test_works_linked_by_a_chain_of_keys_form_one_claim(scenario):
-    third, fourth = add_member(scenario), add_member(scenario)
-    scenario.submit_works(scenario.one, WorkRow("Mist"))
-    scenario.submit_works(scenario.other, WorkRow("Mist", url="https://c.example/1"))
-    scenario.submit_works(third, WorkRow("Fog", url="https://c.example/1", identifiers=doi(1)))
-    scenario.submit_works(fourth, WorkRow("Haze", identifiers=doi(1)))
-    (claim,) = read(scenario, derivation.derive_member_claims, scenario.one.member_id).claims
+def test_works_linked_by_a_chain_of_keys_form_one_claim(works_scenario):
+    third, fourth = add_member(works_scenario), add_member(works_scenario)
+    works_scenario.submit_works(works_scenario.one, WorkRow("Mist"))
+    works_scenario.submit_works(works_scenario.other, WorkRow("Mist", url="https://c.example/1"))
+    works_scenario.submit_works(third, WorkRow("Fog", url="https://c.example/1", identifiers=doi(1)))
+    works_scenario.submit_works(fourth, WorkRow("Haze", identifiers=doi(1)))
+    (claim,) = read(works_scenario, derivation.derive_member_claims, works_scenario.one.member_id).claims
     assert len(claim.rows) == 4
-    assert (claim,) == read(scenario, service.derive_current_claims).claims
+    assert (claim,) == read(works_scenario, service.derive_current_claims).claims
 
 
 @pytest.mark.integration

@@ -35,18 +35,13 @@ from portal.works.lists.service import replace_rows
 from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.review import return_submission
 from portal.works.submissions.service import key_hash, load_submission_rows, submit_list
-from tests.application.rows import insert
-from tests.application.small_app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat, submit
 from tests.support.matches import list_matches
+from tests.support.rows import insert
 from tests.support.scenarios.races import run_concurrently
-from tests.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works_scenario, with_urls
+from tests.support.works.sample_lists import AT, MIST, ROCKET, make_works_scenario, with_urls
 
 pytestmark = pytest.mark.both_databases
-
-
-@pytest.fixture
-def scenario(database) -> WorksScenario:
-    return make_works_scenario()
 
 
 def ask_claimants(scenario):
@@ -89,92 +84,102 @@ ALSO_MIST = WorkRow(
 
 
 @pytest.mark.variation
-def test_shared_work_is_merged_only_after_both_members_confirm(scenario):
-    scenario.submit_works(scenario.one, MIST, ROCKET)
-    scenario.submit_works(scenario.other, WorkRow("Salt"), ALSO_MIST, consent="addressee")
+def test_shared_work_is_merged_only_after_both_members_confirm(works_scenario):
+    works_scenario.submit_works(works_scenario.one, MIST, ROCKET)
+    works_scenario.submit_works(works_scenario.other, WorkRow("Salt"), ALSO_MIST, consent="addressee")
     assert (
-        open_claims(scenario),
-        open_claims(scenario, scenario.one),
-        open_claims(scenario, scenario.asked),
+        open_claims(works_scenario),
+        open_claims(works_scenario, works_scenario.one),
+        open_claims(works_scenario, works_scenario.asked),
     ) == (1, 0, 0)
-    assert [row.title for row in schedule(scenario, scenario.one, scenario.other)] == [
+    assert [row.title for row in schedule(works_scenario, works_scenario.one, works_scenario.other)] == [
         MIST.title,
         ROCKET.title,
         "Salt",
         ALSO_MIST.title,
     ]
-    (own_claim,) = db.read(list_matches, scenario.one, **scenario.scope(scenario.one))
-    assert own_claim.rows[scenario.one.member_id] == replace(MIST, consent=WorkListing.public)
-    assert claims_by_title(scenario, scenario.one) == {}  # The other member has not made its entry public.
-    db.run(mark_joint, scenario.one, **scenario.scope(scenario.one), keys=[own_claim.key])
+    (own_claim,) = db.read(list_matches, works_scenario.one, **works_scenario.scope(works_scenario.one))
+    assert own_claim.rows[works_scenario.one.member_id] == replace(MIST, consent=WorkListing.public)
     assert (
-        open_claims(scenario),
-        open_claims(scenario, scenario.one),
-        open_claims(scenario, scenario.other),
+        claims_by_title(works_scenario, works_scenario.one) == {}
+    )  # The other member has not made its entry public.
+    db.run(mark_joint, works_scenario.one, **works_scenario.scope(works_scenario.one), keys=[own_claim.key])
+    assert (
+        open_claims(works_scenario),
+        open_claims(works_scenario, works_scenario.one),
+        open_claims(works_scenario, works_scenario.other),
     ) == (1, 0, 0)
-    assert len(schedule(scenario, scenario.one, scenario.other)) == 4
+    assert len(schedule(works_scenario, works_scenario.one, works_scenario.other)) == 4
     db.run(
         mark_joint,
-        scenario.other,
-        **scenario.scope(scenario.other),
+        works_scenario.other,
+        **works_scenario.scope(works_scenario.other),
         keys=[own_claim.key, own_claim.key],
     )
-    assert (open_claims(scenario), open_claims(scenario, scenario.other)) == (0, 0)
-    rows = schedule(scenario, scenario.one, scenario.other)
+    assert (open_claims(works_scenario), open_claims(works_scenario, works_scenario.other)) == (0, 0)
+    rows = schedule(works_scenario, works_scenario.one, works_scenario.other)
     assert [row.title for row in rows] == [MIST.title, ROCKET.title, "Salt"]
-    assert rows[0].owners == (scenario.one.member_id, scenario.other.member_id)
+    assert rows[0].owners == (works_scenario.one.member_id, works_scenario.other.member_id)
     assert rows[0].titles == {"ja": "霧の灯台守", "en": "Keeper of the Misty Light"}
     assert [row.consent for row in rows] == [WorkListing.addressee, WorkListing.public, WorkListing.addressee]
-    assert schedule(scenario, scenario.other, scenario.one)[1].owners == (
-        scenario.other.member_id,
-        scenario.one.member_id,
+    assert schedule(works_scenario, works_scenario.other, works_scenario.one)[1].owners == (
+        works_scenario.other.member_id,
+        works_scenario.one.member_id,
     )
-    (claim,) = db.read(list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
+    (claim,) = db.read(list_work_claims, works_scenario.staff, campaign_id=works_scenario.campaign_id)
     assert claim.is_resolved
     assert all(item.ours for item in claim.answers.values())
 
 
-def test_title_matches_keep_their_own_consent_except_in_a_basis_from_an_earlier_release(scenario):
+def test_title_matches_keep_their_own_consent_except_in_a_basis_from_an_earlier_release(works_scenario):
     ids = {
-        actor.member_id: scenario.submit_works(actor, WorkRow("Home"), consent=consent).id
-        for actor, consent in ((scenario.one, "public"), (scenario.other, "withheld"))
+        actor.member_id: works_scenario.submit_works(actor, WorkRow("Home"), consent=consent).id
+        for actor, consent in ((works_scenario.one, "public"), (works_scenario.other, "withheld"))
     }
-    answer_claims(scenario, scenario.one, DIFFERENT_WORKS)
-    stored = db.fetch(capture_schedule_basis, scenario.campaign_id, ids).as_json()
+    answer_claims(works_scenario, works_scenario.one, DIFFERENT_WORKS)
+    stored = db.fetch(capture_schedule_basis, works_scenario.campaign_id, ids).as_json()
 
     def build():
-        return db.fetch(build_works_schedule, scenario.campaign_id, ids, ScheduleBasis.from_json(stored))
+        return db.fetch(
+            build_works_schedule, works_scenario.campaign_id, ids, ScheduleBasis.from_json(stored)
+        )
 
     assert [(row.owners, row.consent) for row in build()] == [
-        ((scenario.one.member_id,), WorkListing.public),
-        ((scenario.other.member_id,), WorkListing.withheld),
+        ((works_scenario.one.member_id,), WorkListing.public),
+        ((works_scenario.other.member_id,), WorkListing.withheld),
     ]
     del stored["keeps_title_matches"], stored["is_as_signed"]
     assert build() == ()
 
 
 @pytest.mark.variation
-def test_earlier_round_keeps_a_title_match_while_others_share_a_url(scenario):
-    db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
+def test_earlier_round_keeps_a_title_match_while_others_share_a_url(works_scenario):
+    db.run(
+        lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), works_scenario.staff
+    )
     ids = {
-        actor.member_id: scenario.submit_works(actor, *with_urls(MIST)).id
-        for actor in (scenario.one, scenario.other)
+        actor.member_id: works_scenario.submit_works(actor, *with_urls(MIST)).id
+        for actor in (works_scenario.one, works_scenario.other)
     }
-    ids[scenario.asked.member_id] = scenario.submit_works(scenario.asked, MIST).id
-    answer_claims(scenario, scenario.one, ClaimAnswer(ours=True))
-    rows = db.fetch(build_works_schedule, scenario.campaign_id, ids, capture_earlier_basis(scenario, ids))
-    assert [row.owners for row in rows] == [(scenario.asked.member_id,)]
+    ids[works_scenario.asked.member_id] = works_scenario.submit_works(works_scenario.asked, MIST).id
+    answer_claims(works_scenario, works_scenario.one, ClaimAnswer(ours=True))
+    rows = db.fetch(
+        build_works_schedule, works_scenario.campaign_id, ids, capture_earlier_basis(works_scenario, ids)
+    )
+    assert [row.owners for row in rows] == [(works_scenario.asked.member_id,)]
 
 
 @pytest.mark.variation
-def test_joint_answers_stand_when_a_further_list_has_the_work(scenario):
-    db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
-    actors = (scenario.one, scenario.other, scenario.asked)
+def test_joint_answers_stand_when_a_further_list_has_the_work(works_scenario):
+    db.run(
+        lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), works_scenario.staff
+    )
+    actors = (works_scenario.one, works_scenario.other, works_scenario.asked)
     for actor in actors:
-        scenario.submit_works(actor, *with_urls(MIST))
+        works_scenario.submit_works(actor, *with_urls(MIST))
     for actor in actors[:2]:
-        answer_claims(scenario, actor, ClaimAnswer(ours=True))
-    assert [len(row.owners) for row in schedule(scenario, *actors)] == [2, 1]
+        answer_claims(works_scenario, actor, ClaimAnswer(ours=True))
+    assert [len(row.owners) for row in schedule(works_scenario, *actors)] == [2, 1]
 
 
 @pytest.mark.usefixtures("all_public")
@@ -215,113 +220,152 @@ def test_different_works_need_every_claimant_and_lapse_when_a_row_changes(app):
     assert len(schedule(scenario, *actors)) == 1
 
 
-def test_doubtful_claim_waits_for_staff_although_all_answer_jointly_owned(scenario):
-    actors, barcode = (scenario.one, scenario.other), (parse_identifier("gtin", "099999000016"),)
+def test_doubtful_claim_waits_for_staff_although_all_answer_jointly_owned(works_scenario):
+    actors, barcode = (works_scenario.one, works_scenario.other), (parse_identifier("gtin", "099999000016"),)
     for actor, title in zip(actors, ("Low Tide", "Red Dust"), strict=True):
-        scenario.submit_works(actor, WorkRow(title, identifiers=barcode))
+        works_scenario.submit_works(actor, WorkRow(title, identifiers=barcode))
     for actor in actors:
-        (claim,) = db.read(list_matches, actor, **scenario.scope(actor))
-        db.run(mark_joint, actor, **scenario.scope(actor), keys=[claim.key])
-    assert (open_claims(scenario), len(schedule(scenario, *actors))) == (1, 2)
-    db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Retitled.")
-    assert [len(row.owners) for row in schedule(scenario, *actors)] == [2]
+        (claim,) = db.read(list_matches, actor, **works_scenario.scope(actor))
+        db.run(mark_joint, actor, **works_scenario.scope(actor), keys=[claim.key])
+    assert (open_claims(works_scenario), len(schedule(works_scenario, *actors))) == (1, 2)
+    db.run(settle_claims, works_scenario.staff, campaign_id=works_scenario.campaign_id, reason="Retitled.")
+    assert [len(row.owners) for row in schedule(works_scenario, *actors)] == [2]
 
 
-def test_member_can_change_different_works_to_jointly_owned(scenario):
-    scenario.submit_works(scenario.one, MIST)
-    scenario.submit_works(scenario.other, MIST)
-    scope = scenario.scope(scenario.one)
-    keys = [claim.key for claim in db.read(list_matches, scenario.one, **scope)]
-    db.run(claims_service.answer_claims, scenario.one, **scope, keys=keys, answer=DIFFERENT_WORKS)
-    assert db.run(mark_joint, scenario.one, **scope, keys=keys) == 1
+def test_member_can_change_different_works_to_jointly_owned(works_scenario):
+    works_scenario.submit_works(works_scenario.one, MIST)
+    works_scenario.submit_works(works_scenario.other, MIST)
+    scope = works_scenario.scope(works_scenario.one)
+    keys = [claim.key for claim in db.read(list_matches, works_scenario.one, **scope)]
+    db.run(claims_service.answer_claims, works_scenario.one, **scope, keys=keys, answer=DIFFERENT_WORKS)
+    assert db.run(mark_joint, works_scenario.one, **scope, keys=keys) == 1
 
 
-def test_volumes_stay_separate_when_jointly_owned_with_a_series(scenario):
+def test_volumes_stay_separate_when_jointly_owned_with_a_series(works_scenario):
     isbns = tuple(parse_identifier("isbn", text) for text in ("9784088725093", "9784101092058"))
     volumes = [WorkRow(f"Tide {number}", identifiers=(isbn,)) for number, isbn in enumerate(isbns, 1)]
-    scenario.submit_works(scenario.one, *volumes)
-    scenario.submit_works(scenario.other, WorkRow("Tide", identifiers=isbns))
-    db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Co-published.")
-    assert [row.title for row in schedule(scenario, scenario.one, scenario.other)] == ["Tide 1", "Tide 2"]
+    works_scenario.submit_works(works_scenario.one, *volumes)
+    works_scenario.submit_works(works_scenario.other, WorkRow("Tide", identifiers=isbns))
+    db.run(
+        settle_claims, works_scenario.staff, campaign_id=works_scenario.campaign_id, reason="Co-published."
+    )
+    assert [row.title for row in schedule(works_scenario, works_scenario.one, works_scenario.other)] == [
+        "Tide 1",
+        "Tide 2",
+    ]
 
 
-def test_schedule_omits_filler_numbers(scenario):
-    scenario.submit_works(scenario.one, replace(MIST, identifiers=(parse_identifier("isbn", "0000000000"),)))
-    assert schedule(scenario, scenario.one)[0].identifiers == ()
+def test_schedule_omits_filler_numbers(works_scenario):
+    works_scenario.submit_works(
+        works_scenario.one, replace(MIST, identifiers=(parse_identifier("isbn", "0000000000"),))
+    )
+    assert schedule(works_scenario, works_scenario.one)[0].identifiers == ()
 
 
-def test_schedule_names_only_signatories_as_owners(scenario):
-    scenario.submit_works(scenario.one, *with_urls(MIST))
-    scenario.submit_works(scenario.other, *with_urls(ALSO_MIST))
-    assert [row.has_absent_owner for row in schedule(scenario, scenario.one)] == [False]
-    db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Both produced it.")
-    assert [row.owners for row in schedule(scenario, scenario.one)] == [(scenario.one.member_id,)]
+def test_schedule_names_only_signatories_as_owners(works_scenario):
+    works_scenario.submit_works(works_scenario.one, *with_urls(MIST))
+    works_scenario.submit_works(works_scenario.other, *with_urls(ALSO_MIST))
+    assert [row.has_absent_owner for row in schedule(works_scenario, works_scenario.one)] == [False]
+    db.run(
+        settle_claims,
+        works_scenario.staff,
+        campaign_id=works_scenario.campaign_id,
+        reason="Both produced it.",
+    )
+    assert [row.owners for row in schedule(works_scenario, works_scenario.one)] == [
+        (works_scenario.one.member_id,)
+    ]
 
 
-def test_settling_requires_reason_and_new_claimant_reopens_claim(scenario):
-    scenario.submit_works(scenario.one, MIST)
-    scenario.submit_works(scenario.other, ALSO_MIST)
+def test_settling_requires_reason_and_new_claimant_reopens_claim(works_scenario):
+    works_scenario.submit_works(works_scenario.one, MIST)
+    works_scenario.submit_works(works_scenario.other, ALSO_MIST)
     with pytest.raises(ValidationError):
-        db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="")
+        db.run(settle_claims, works_scenario.staff, campaign_id=works_scenario.campaign_id, reason="")
     assert (
-        db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits say so.") == 1
+        db.run(
+            settle_claims,
+            works_scenario.staff,
+            campaign_id=works_scenario.campaign_id,
+            reason="Credits say so.",
+        )
+        == 1
     )
     assert (
-        db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits say so.") == 0
+        db.run(
+            settle_claims,
+            works_scenario.staff,
+            campaign_id=works_scenario.campaign_id,
+            reason="Credits say so.",
+        )
+        == 0
     )
-    assert open_claims(scenario) == 0
-    third = scenario.asked
-    db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
-    scenario.submit_works(third, MIST)
-    assert open_claims(scenario) == 1
-    assert [row.owners for row in schedule(scenario, scenario.one, scenario.other, third)] == [
-        (scenario.one.member_id, scenario.other.member_id),
+    assert open_claims(works_scenario) == 0
+    third = works_scenario.asked
+    db.run(
+        lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), works_scenario.staff
+    )
+    works_scenario.submit_works(third, MIST)
+    assert open_claims(works_scenario) == 1
+    assert [
+        row.owners for row in schedule(works_scenario, works_scenario.one, works_scenario.other, third)
+    ] == [
+        (works_scenario.one.member_id, works_scenario.other.member_id),
         (third.member_id,),
     ]
-    db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="All three.")
-    assert schedule(scenario, scenario.one, scenario.other, third)[0].owners == (
-        scenario.one.member_id,
-        scenario.other.member_id,
+    db.run(settle_claims, works_scenario.staff, campaign_id=works_scenario.campaign_id, reason="All three.")
+    assert schedule(works_scenario, works_scenario.one, works_scenario.other, third)[0].owners == (
+        works_scenario.one.member_id,
+        works_scenario.other.member_id,
         third.member_id,
     )
 
 
 @pytest.mark.variation
-def test_claim_disappears_when_work_is_removed_from_one_list(scenario):
-    scenario.submit_works(scenario.one, MIST)
-    second = scenario.submit_works(scenario.other, ALSO_MIST, WorkRow("Salt"))
-    (own_claim,) = db.read(list_matches, scenario.one, **scenario.scope(scenario.one))
+def test_claim_disappears_when_work_is_removed_from_one_list(works_scenario):
+    works_scenario.submit_works(works_scenario.one, MIST)
+    second = works_scenario.submit_works(works_scenario.other, ALSO_MIST, WorkRow("Salt"))
+    (own_claim,) = db.read(list_matches, works_scenario.one, **works_scenario.scope(works_scenario.one))
     db.run(
         return_submission,
-        scenario.staff,
-        **scenario.scope(scenario.other),
+        works_scenario.staff,
+        **works_scenario.scope(works_scenario.other),
         submission_id=second.id,
         reason="Look again.",
     )
-    assert open_claims(scenario) == 0
-    scenario.submit_works(scenario.other, WorkRow("Salt"))
-    assert open_claims(scenario) == 0
+    assert open_claims(works_scenario) == 0
+    works_scenario.submit_works(works_scenario.other, WorkRow("Salt"))
+    assert open_claims(works_scenario) == 0
     with pytest.raises(NotFound):
-        db.run(mark_joint, scenario.one, **scenario.scope(scenario.one), keys=[own_claim.key])
-    assert [row.title for row in schedule(scenario, scenario.one, scenario.other)] == [MIST.title, "Salt"]
+        db.run(
+            mark_joint, works_scenario.one, **works_scenario.scope(works_scenario.one), keys=[own_claim.key]
+        )
+    assert [row.title for row in schedule(works_scenario, works_scenario.one, works_scenario.other)] == [
+        MIST.title,
+        "Salt",
+    ]
 
 
 @pytest.mark.variation
-def test_member_that_left_campaign_has_no_claims(scenario):
-    scenario.submit_works(scenario.one, MIST)
-    scenario.submit_works(scenario.other, ALSO_MIST)
+def test_member_that_left_campaign_has_no_claims(works_scenario):
+    works_scenario.submit_works(works_scenario.one, MIST)
+    works_scenario.submit_works(works_scenario.other, ALSO_MIST)
     statement = sa.text("UPDATE participation SET state = 'left' WHERE member_id = :m")
-    db.run(lambda s, _a: s.execute(statement, {"m": scenario.other.member_id}), scenario.staff)
-    assert open_claims(scenario) == 0
-    assert len(schedule(scenario, scenario.one)) == 1
+    db.run(lambda s, _a: s.execute(statement, {"m": works_scenario.other.member_id}), works_scenario.staff)
+    assert open_claims(works_scenario) == 0
+    assert len(schedule(works_scenario, works_scenario.one)) == 1
 
 
 @pytest.mark.variation
-def test_claim_log_entries_contain_no_titles_or_reasons(scenario):
-    scenario.submit_works(scenario.one, MIST)
-    scenario.submit_works(scenario.other, ALSO_MIST)
-    db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="A private reason")
-    entries = db.read(lambda s, _a: list(s.scalars(sa.text("SELECT content FROM log_entry"))), scenario.staff)
+def test_claim_log_entries_contain_no_titles_or_reasons(works_scenario):
+    works_scenario.submit_works(works_scenario.one, MIST)
+    works_scenario.submit_works(works_scenario.other, ALSO_MIST)
+    db.run(
+        settle_claims, works_scenario.staff, campaign_id=works_scenario.campaign_id, reason="A private reason"
+    )
+    entries = db.read(
+        lambda s, _a: list(s.scalars(sa.text("SELECT content FROM log_entry"))), works_scenario.staff
+    )
     text = " ".join(entries)
     assert len(entries) == 5
     for word in (MIST.title, "Keeper", "misty", "private reason", "secret", json.dumps(MIST.title)):
@@ -353,122 +397,139 @@ def share_answer(share, *rights):
 
 @pytest.mark.variation
 @pytest.mark.usefixtures("all_public")
-def test_claim_stays_open_while_shares_exceed_100_percent(scenario):
-    scenario.submit_works(scenario.one, MIST)
-    scenario.submit_works(scenario.other, ALSO_MIST)
-    answer_claims(scenario, scenario.one, share_answer("2/3"))
-    assert claims_by_title(scenario, scenario.one)[MIST.title].status is MemberClaimStatus.waits
-    answer_claims(scenario, scenario.other, share_answer("1/2"))
-    for actor in (scenario.one, scenario.other):
-        (claim,) = claims_by_title(scenario, actor).values()
-        assert (claim.status, open_claims(scenario, actor)) == (MemberClaimStatus.excess, 1)
-    assert len(schedule(scenario, scenario.one, scenario.other)) == 2
-    assert answer_claims(scenario, scenario.other, share_answer("1/3"), days=1) == 1
-    assert answer_claims(scenario, scenario.other, share_answer("1/3"), days=2) == 0
-    assert claims_by_title(scenario, scenario.one)[MIST.title].status is MemberClaimStatus.joint
-    assert len(schedule(scenario, scenario.one, scenario.other)) == 1
+def test_claim_stays_open_while_shares_exceed_100_percent(works_scenario):
+    works_scenario.submit_works(works_scenario.one, MIST)
+    works_scenario.submit_works(works_scenario.other, ALSO_MIST)
+    answer_claims(works_scenario, works_scenario.one, share_answer("2/3"))
+    assert claims_by_title(works_scenario, works_scenario.one)[MIST.title].status is MemberClaimStatus.waits
+    answer_claims(works_scenario, works_scenario.other, share_answer("1/2"))
+    for actor in (works_scenario.one, works_scenario.other):
+        (claim,) = claims_by_title(works_scenario, actor).values()
+        assert (claim.status, open_claims(works_scenario, actor)) == (MemberClaimStatus.excess, 1)
+    assert len(schedule(works_scenario, works_scenario.one, works_scenario.other)) == 2
+    assert answer_claims(works_scenario, works_scenario.other, share_answer("1/3"), days=1) == 1
+    assert answer_claims(works_scenario, works_scenario.other, share_answer("1/3"), days=2) == 0
+    assert claims_by_title(works_scenario, works_scenario.one)[MIST.title].status is MemberClaimStatus.joint
+    assert len(schedule(works_scenario, works_scenario.one, works_scenario.other)) == 1
 
 
-def test_mark_joint_uses_listed_shares_and_preserves_explicit_answers(scenario):
-    scenario.submit_works(scenario.one, replace(MIST, share=Fraction(2, 3), rights=(WorkRight.adaptation,)))
-    scenario.submit_works(scenario.other, replace(ALSO_MIST, share=Fraction(1, 2), since="2012"))
-    for actor in (scenario.one, scenario.other):
+def test_mark_joint_uses_listed_shares_and_preserves_explicit_answers(works_scenario):
+    works_scenario.submit_works(
+        works_scenario.one, replace(MIST, share=Fraction(2, 3), rights=(WorkRight.adaptation,))
+    )
+    works_scenario.submit_works(works_scenario.other, replace(ALSO_MIST, share=Fraction(1, 2), since="2012"))
+    for actor in (works_scenario.one, works_scenario.other):
         db.run(
             mark_joint,
             actor,
-            **scenario.scope(actor),
-            keys=[item.key for item in matches_by_title(scenario, actor).values()],
+            **works_scenario.scope(actor),
+            keys=[item.key for item in matches_by_title(works_scenario, actor).values()],
         )
-    (claim,) = db.read(list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
+    (claim,) = db.read(list_work_claims, works_scenario.staff, campaign_id=works_scenario.campaign_id)
     assert claim.finding.state is ClaimState.excess
-    assert claim.answers[scenario.one.member_id] == share_answer("2/3", WorkRight.adaptation)
-    assert claim.answers[scenario.other.member_id] == ClaimAnswer(
+    assert claim.answers[works_scenario.one.member_id] == share_answer("2/3", WorkRight.adaptation)
+    assert claim.answers[works_scenario.other.member_id] == ClaimAnswer(
         ours=True, share=Fraction(1, 2), since="2012"
     )
-    answer_claims(scenario, scenario.one, share_answer("1/2"), days=1)
-    keys = [item.key for item in matches_by_title(scenario, scenario.one).values()]
+    answer_claims(works_scenario, works_scenario.one, share_answer("1/2"), days=1)
+    keys = [item.key for item in matches_by_title(works_scenario, works_scenario.one).values()]
     assert (
-        db.run(mark_joint, scenario.one, **scenario.scope(scenario.one), keys=keys) == 0
+        db.run(mark_joint, works_scenario.one, **works_scenario.scope(works_scenario.one), keys=keys) == 0
     )  # the member's explicit answer is not overwritten
 
 
-def test_disclaimed_work_is_excluded_from_schedule_until_reclaimed(scenario):
-    own_list = scenario.submit_works(scenario.one, MIST, ROCKET)
-    other_list = scenario.submit_works(scenario.other, ALSO_MIST)
-    answer_claims(scenario, scenario.one, NOT_OURS)
+def test_disclaimed_work_is_excluded_from_schedule_until_reclaimed(works_scenario):
+    own_list = works_scenario.submit_works(works_scenario.one, MIST, ROCKET)
+    other_list = works_scenario.submit_works(works_scenario.other, ALSO_MIST)
+    answer_claims(works_scenario, works_scenario.one, NOT_OURS)
     assert (
-        open_claims(scenario),
-        open_claims(scenario, scenario.one),
-        open_claims(scenario, scenario.other),
+        open_claims(works_scenario),
+        open_claims(works_scenario, works_scenario.one),
+        open_claims(works_scenario, works_scenario.other),
     ) == (0, 0, 0)
-    rows = schedule(scenario, scenario.one, scenario.other)
+    rows = schedule(works_scenario, works_scenario.one, works_scenario.other)
     assert [(row.title, row.owners) for row in rows] == [
-        (ROCKET.title, (scenario.one.member_id,)),
-        (ALSO_MIST.title, (scenario.other.member_id,)),
+        (ROCKET.title, (works_scenario.one.member_id,)),
+        (ALSO_MIST.title, (works_scenario.other.member_id,)),
     ]
-    assert [row.title for row in schedule(scenario, scenario.one)] == [ROCKET.title]
+    assert [row.title for row in schedule(works_scenario, works_scenario.one)] == [ROCKET.title]
     assert (
-        db.read(lambda s, _a: len(load_submission_rows(s, own_list.id)), scenario.staff) == 2
+        db.read(lambda s, _a: len(load_submission_rows(s, own_list.id)), works_scenario.staff) == 2
     )  # as submitted
 
     # After the other list is returned, the work stays disclaimed and the member can still reclaim it.
-    scope = scenario.scope(scenario.other)
-    db.run(return_submission, scenario.staff, **scope, submission_id=other_list.id, reason="Look again.")
-    assert [row.title for row in schedule(scenario, scenario.one)] == [ROCKET.title]
-    (claim,) = claims_by_title(scenario, scenario.one).values()
+    scope = works_scenario.scope(works_scenario.other)
+    db.run(
+        return_submission, works_scenario.staff, **scope, submission_id=other_list.id, reason="Look again."
+    )
+    assert [row.title for row in schedule(works_scenario, works_scenario.one)] == [ROCKET.title]
+    (claim,) = claims_by_title(works_scenario, works_scenario.one).values()
     assert (claim.row.title, claim.status) == (MIST.title, MemberClaimStatus.given_up)
-    (claim,) = db.read(list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
-    assert (list(claim.rows), claim.finding.state) == ([scenario.one.member_id], ClaimState.nobodys)
-    assert answer_claims(scenario, scenario.one, ClaimAnswer(ours=True), days=1) == 1
-    assert [row.title for row in schedule(scenario, scenario.one)] == [MIST.title, ROCKET.title]
-    assert claims_by_title(scenario, scenario.one) == {}
+    (claim,) = db.read(list_work_claims, works_scenario.staff, campaign_id=works_scenario.campaign_id)
+    assert (list(claim.rows), claim.finding.state) == ([works_scenario.one.member_id], ClaimState.nobodys)
+    assert answer_claims(works_scenario, works_scenario.one, ClaimAnswer(ours=True), days=1) == 1
+    assert [row.title for row in schedule(works_scenario, works_scenario.one)] == [MIST.title, ROCKET.title]
+    assert claims_by_title(works_scenario, works_scenario.one) == {}
 
 
-def test_member_that_disclaimed_a_work_does_not_hold_up_the_claim(scenario):
-    db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
-    actors = (scenario.one, scenario.other, scenario.asked)
-    submission_ids = {actor.member_id: scenario.submit_works(actor, *with_urls(MIST)).id for actor in actors}
+def test_member_that_disclaimed_a_work_does_not_hold_up_the_claim(works_scenario):
+    db.run(
+        lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), works_scenario.staff
+    )
+    actors = (works_scenario.one, works_scenario.other, works_scenario.asked)
+    submission_ids = {
+        actor.member_id: works_scenario.submit_works(actor, *with_urls(MIST)).id for actor in actors
+    }
 
     def count_unsettled(*signers):
         ids = {actor.member_id: submission_ids[actor.member_id] for actor in signers}
         return len(
-            db.fetch(list_unsettled_claims, scenario.campaign_id, ids, capture_earlier_basis(scenario, ids))
+            db.fetch(
+                list_unsettled_claims,
+                works_scenario.campaign_id,
+                ids,
+                capture_earlier_basis(works_scenario, ids),
+            )
         )
 
-    answer_claims(scenario, scenario.asked, ClaimAnswer(ours=True), days=-1)
-    answer_claims(scenario, scenario.one, NOT_OURS)
-    assert (count_unsettled(scenario.one), count_unsettled(scenario.other), count_unsettled(*actors)) == (
+    answer_claims(works_scenario, works_scenario.asked, ClaimAnswer(ours=True), days=-1)
+    answer_claims(works_scenario, works_scenario.one, NOT_OURS)
+    assert (
+        count_unsettled(works_scenario.one),
+        count_unsettled(works_scenario.other),
+        count_unsettled(*actors),
+    ) == (
         0,
         1,
         1,
     )
-    answer_claims(scenario, scenario.other, NOT_OURS)
+    answer_claims(works_scenario, works_scenario.other, NOT_OURS)
     assert count_unsettled(*actors) == 0
-    assert [row.owners for row in schedule(scenario, *actors)] == [(scenario.asked.member_id,)]
-    answer_claims(scenario, scenario.asked, NOT_OURS)
-    assert schedule(scenario, *actors) == ()
-    assert open_claims(scenario) == 0
+    assert [row.owners for row in schedule(works_scenario, *actors)] == [(works_scenario.asked.member_id,)]
+    answer_claims(works_scenario, works_scenario.asked, NOT_OURS)
+    assert schedule(works_scenario, *actors) == ()
+    assert open_claims(works_scenario) == 0
 
 
 @pytest.mark.variation
-def test_claim_answer_survives_change_of_match_key(scenario):
+def test_claim_answer_survives_change_of_match_key(works_scenario):
     """A claim's key depends on the other lists, but an answer belongs to the member's own row."""
     isbn = parse_identifier("isbn", "9784088725093")
-    scenario.submit_works(scenario.one, replace(MIST, identifiers=(isbn,)))
-    first = scenario.submit_works(scenario.other, ALSO_MIST)
-    before = matches_by_title(scenario, scenario.one)[MIST.title].key
-    answer_claims(scenario, scenario.one, NOT_OURS)
+    works_scenario.submit_works(works_scenario.one, replace(MIST, identifiers=(isbn,)))
+    first = works_scenario.submit_works(works_scenario.other, ALSO_MIST)
+    before = matches_by_title(works_scenario, works_scenario.one)[MIST.title].key
+    answer_claims(works_scenario, works_scenario.one, NOT_OURS)
     db.run(
         return_submission,
-        scenario.staff,
-        **scenario.scope(scenario.other),
+        works_scenario.staff,
+        **works_scenario.scope(works_scenario.other),
         submission_id=first.id,
         reason="The number?",
     )
-    scenario.submit_works(scenario.other, replace(ALSO_MIST, identifiers=(isbn,)))
-    (claim,) = matches_by_title(scenario, scenario.one).values()
+    works_scenario.submit_works(works_scenario.other, replace(ALSO_MIST, identifiers=(isbn,)))
+    (claim,) = matches_by_title(works_scenario, works_scenario.one).values()
     assert claim.key != before
-    (shown,) = claims_by_title(scenario, scenario.one).values()
+    (shown,) = claims_by_title(works_scenario, works_scenario.one).values()
     assert shown.status is MemberClaimStatus.given_up
 
 
@@ -476,89 +537,103 @@ SEASONS = [WorkRow("霧", title_en=f"Mist Season {n}", kind=WorkKind.tv, publish
 
 
 @pytest.mark.variation
-def test_seasons_of_one_title_are_separate_claims(scenario):
-    for actor in (scenario.one, scenario.other):
-        scenario.submit_works(actor, *SEASONS)
-    (first, second) = db.read(list_matches, scenario.one, **scenario.scope(scenario.one))
-    assert [claim.rows[scenario.one.member_id].title_en for claim in (first, second)] == [
+def test_seasons_of_one_title_are_separate_claims(works_scenario):
+    for actor in (works_scenario.one, works_scenario.other):
+        works_scenario.submit_works(actor, *SEASONS)
+    (first, second) = db.read(list_matches, works_scenario.one, **works_scenario.scope(works_scenario.one))
+    assert [claim.rows[works_scenario.one.member_id].title_en for claim in (first, second)] == [
         "Mist Season 1",
         "Mist Season 2",
     ]
-    for actor in (scenario.one, scenario.other):
-        assert db.run(mark_joint, actor, **scenario.scope(actor), keys=[first.key]) == 1
-    assert [row.titles["en"] for row in schedule(scenario, scenario.one, scenario.other)] == [
+    for actor in (works_scenario.one, works_scenario.other):
+        assert db.run(mark_joint, actor, **works_scenario.scope(actor), keys=[first.key]) == 1
+    assert [
+        row.titles["en"] for row in schedule(works_scenario, works_scenario.one, works_scenario.other)
+    ] == [
         "Mist Season 1",
         "Mist Season 2",
         "Mist Season 2",
     ]
-    db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Both produced it.")
-    assert len(schedule(scenario, scenario.one, scenario.other)) == 2
+    db.run(
+        settle_claims,
+        works_scenario.staff,
+        campaign_id=works_scenario.campaign_id,
+        reason="Both produced it.",
+    )
+    assert len(schedule(works_scenario, works_scenario.one, works_scenario.other)) == 2
 
 
 @pytest.mark.variation
-def test_disclaiming_a_work_does_not_affect_others_with_same_title(scenario):
+def test_disclaiming_a_work_does_not_affect_others_with_same_title(works_scenario):
     """All the photographs are called 無題 (untitled), and one of them is disclaimed."""
     untitled = [WorkRow("無題", code=str(n), kind=WorkKind.photograph) for n in (1, 2, 3)]
     named = replace(untitled[0], title_en="Salt road")
-    scenario.submit_works(scenario.one, named, *untitled[1:])
-    other_list = scenario.submit_works(scenario.other, WorkRow("Salt road", kind=WorkKind.photograph))
-    assert answer_claims(scenario, scenario.one, NOT_OURS) == 1
-    rows = schedule(scenario, scenario.one, scenario.other)
+    works_scenario.submit_works(works_scenario.one, named, *untitled[1:])
+    other_list = works_scenario.submit_works(
+        works_scenario.other, WorkRow("Salt road", kind=WorkKind.photograph)
+    )
+    assert answer_claims(works_scenario, works_scenario.one, NOT_OURS) == 1
+    rows = schedule(works_scenario, works_scenario.one, works_scenario.other)
     assert [row.title for row in rows] == ["無題", "無題", "Salt road"]
     db.run(
         return_submission,
-        scenario.staff,
-        **scenario.scope(scenario.other),
+        works_scenario.staff,
+        **works_scenario.scope(works_scenario.other),
         submission_id=other_list.id,
         reason="Again.",
     )
-    assert len(schedule(scenario, scenario.one)) == 2
-    (claim,) = db.read(list_visible_claims, scenario.one, **scenario.scope(scenario.one))
+    assert len(schedule(works_scenario, works_scenario.one)) == 2
+    (claim,) = db.read(list_visible_claims, works_scenario.one, **works_scenario.scope(works_scenario.one))
     assert (claim.row.title_en, claim.status) == ("Salt road", MemberClaimStatus.given_up)
 
 
-def test_url_shared_by_many_works_creates_no_claim(scenario):
+def test_url_shared_by_many_works_creates_no_claim(works_scenario):
     """This holds although the query returns only the rows that share a key with another list."""
     site = "https://a.example/anime"
-    db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
-    scenario.submit_works(scenario.one, *(WorkRow(f"Work {n}", url=site) for n in range(49)))
-    scenario.submit_works(scenario.other, WorkRow("Salt", url=site))
-    assert open_claims(scenario) == 0
-    assert len(schedule(scenario, scenario.one, scenario.other)) == 50
-    scenario.submit_works(scenario.asked, WorkRow("Work 7"), WorkRow("Salt"))
-    assert open_claims(scenario) == 2
+    db.run(
+        lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), works_scenario.staff
+    )
+    works_scenario.submit_works(works_scenario.one, *(WorkRow(f"Work {n}", url=site) for n in range(49)))
+    works_scenario.submit_works(works_scenario.other, WorkRow("Salt", url=site))
+    assert open_claims(works_scenario) == 0
+    assert len(schedule(works_scenario, works_scenario.one, works_scenario.other)) == 50
+    works_scenario.submit_works(works_scenario.asked, WorkRow("Work 7"), WorkRow("Salt"))
+    assert open_claims(works_scenario) == 2
 
 
 @pytest.mark.variation
-def test_share_changes_are_limited_to_prevent_probing_other_shares(scenario):
-    scenario.submit_works(scenario.one, MIST)
-    scenario.submit_works(scenario.other, ALSO_MIST)
-    answer_claims(scenario, scenario.other, share_answer("37/100"))
+def test_share_changes_are_limited_to_prevent_probing_other_shares(works_scenario):
+    works_scenario.submit_works(works_scenario.one, MIST)
+    works_scenario.submit_works(works_scenario.other, ALSO_MIST)
+    answer_claims(works_scenario, works_scenario.other, share_answer("37/100"))
     for number in range(1, 6):
-        assert answer_claims(scenario, scenario.one, share_answer(Fraction(1, number)), days=number) == 1
+        assert (
+            answer_claims(works_scenario, works_scenario.one, share_answer(Fraction(1, number)), days=number)
+            == 1
+        )
     with pytest.raises(Conflict):
-        answer_claims(scenario, scenario.one, share_answer("5/8"), days=7)
-    latest = scenario.list(scenario.one).submission
+        answer_claims(works_scenario, works_scenario.one, share_answer("5/8"), days=7)
+    latest = works_scenario.list(works_scenario.one).submission
     db.run(
         return_submission,
-        scenario.staff,
-        **scenario.scope(scenario.one),
+        works_scenario.staff,
+        **works_scenario.scope(works_scenario.one),
         submission_id=latest.id,
         reason="The code?",
     )
-    scenario.submit_works(scenario.one, replace(MIST, code="another"))
+    works_scenario.submit_works(works_scenario.one, replace(MIST, code="another"))
     with pytest.raises(Conflict):
-        answer_claims(scenario, scenario.one, share_answer("5/8"), days=7)
-    assert answer_claims(scenario, scenario.one, NOT_OURS, days=8) == 1
+        answer_claims(works_scenario, works_scenario.one, share_answer("5/8"), days=7)
+    assert answer_claims(works_scenario, works_scenario.one, NOT_OURS, days=8) == 1
 
 
 @pytest.mark.variation
-def test_share_change_limit_holds_under_concurrent_requests(scenario):
-    scenario.submit_works(scenario.one, MIST)
-    scenario.submit_works(scenario.other, ALSO_MIST)
+def test_share_change_limit_holds_under_concurrent_requests(works_scenario):
+    works_scenario.submit_works(works_scenario.one, MIST)
+    works_scenario.submit_works(works_scenario.other, ALSO_MIST)
     results = run_concurrently(
         *(
-            lambda n=n: answer_claims(scenario, scenario.one, share_answer(Fraction(1, n)))
+            lambda n=n: answer_claims(works_scenario, works_scenario.one, share_answer(Fraction(1, n)))
             for n in range(1, 13)
         )
     )
@@ -569,45 +644,58 @@ def test_share_change_limit_holds_under_concurrent_requests(scenario):
 
 
 @pytest.mark.usefixtures("all_public")
-def test_staff_can_assign_and_revise_owners_of_a_claim(scenario):
-    scenario.submit_works(scenario.one, MIST)
-    scenario.submit_works(scenario.other, ALSO_MIST)
-    (claim,) = db.read(list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
-    first_id, second_id = scenario.one.member_id, scenario.other.member_id
+def test_staff_can_assign_and_revise_owners_of_a_claim(works_scenario):
+    works_scenario.submit_works(works_scenario.one, MIST)
+    works_scenario.submit_works(works_scenario.other, ALSO_MIST)
+    (claim,) = db.read(list_work_claims, works_scenario.staff, campaign_id=works_scenario.campaign_id)
+    first_id, second_id = works_scenario.one.member_id, works_scenario.other.member_id
 
     def settle(owners, days=0, **kwargs):
-        actor = replace(scenario.staff, at=AT + timedelta(days=days))
-        scope = {"campaign_id": scenario.campaign_id, "reason": "The credits.", "keys": [claim.key]}
+        actor = replace(works_scenario.staff, at=AT + timedelta(days=days))
+        scope = {"campaign_id": works_scenario.campaign_id, "reason": "The credits.", "keys": [claim.key]}
         return db.run(settle_claims, actor, **scope, owners={claim.key: owners}, **kwargs)
 
-    for invalid_owners in ([], [scenario.stranger.member_id], [first_id, scenario.stranger.member_id]):
+    for invalid_owners in (
+        [],
+        [works_scenario.stranger.member_id],
+        [first_id, works_scenario.stranger.member_id],
+    ):
         with pytest.raises(ValidationError):
             settle(invalid_owners)
-    answer_claims(scenario, scenario.one, share_answer("1/2"))
+    answer_claims(works_scenario, works_scenario.one, share_answer("1/2"))
     with pytest.raises(StaleDataError):
         settle([first_id], expected_digests={claim.key: claim.digest})
     assert (settle([first_id]), settle([first_id])) == (1, 0)
-    assert claims_by_title(scenario, scenario.one)[MIST.title].status is MemberClaimStatus.single
-    assert claims_by_title(scenario, scenario.other)[ALSO_MIST.title].status is MemberClaimStatus.others
-    assert [row.owners for row in schedule(scenario, scenario.other, scenario.one)] == [(first_id,)]
+    assert claims_by_title(works_scenario, works_scenario.one)[MIST.title].status is MemberClaimStatus.single
+    assert (
+        claims_by_title(works_scenario, works_scenario.other)[ALSO_MIST.title].status
+        is MemberClaimStatus.others
+    )
+    assert [row.owners for row in schedule(works_scenario, works_scenario.other, works_scenario.one)] == [
+        (first_id,)
+    ]
     assert settle([first_id, second_id], days=1) == 1  # staff revise the ruling
-    assert [row.owners for row in schedule(scenario, scenario.other, scenario.one)] == [(second_id, first_id)]
-    answer_claims(scenario, scenario.one, NOT_OURS, days=2)
-    assert [row.owners for row in schedule(scenario, scenario.other, scenario.one)] == [(second_id,)]
+    assert [row.owners for row in schedule(works_scenario, works_scenario.other, works_scenario.one)] == [
+        (second_id, first_id)
+    ]
+    answer_claims(works_scenario, works_scenario.one, NOT_OURS, days=2)
+    assert [row.owners for row in schedule(works_scenario, works_scenario.other, works_scenario.one)] == [
+        (second_id,)
+    ]
 
 
-def test_legacy_decisions_without_shares_remain_settled(scenario):
-    scenario.submit_works(scenario.one, MIST, ROCKET)
-    scenario.submit_works(scenario.other, ALSO_MIST, ROCKET)
-    mist, rocket = db.read(list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
-    ids = sorted([scenario.one.member_id, scenario.other.member_id])
+def test_legacy_decisions_without_shares_remain_settled(works_scenario):
+    works_scenario.submit_works(works_scenario.one, MIST, ROCKET)
+    works_scenario.submit_works(works_scenario.other, ALSO_MIST, ROCKET)
+    mist, rocket = db.read(list_work_claims, works_scenario.staff, campaign_id=works_scenario.campaign_id)
+    ids = sorted([works_scenario.one.member_id, works_scenario.other.member_id])
 
     def insert_legacy_rows(session, _actor):
         for key, member_id in ((mist.key, ids[0]), (mist.key, ids[1]), (rocket.key, None)):
             insert(
                 session,
                 "works_claim",
-                campaign_id=scenario.campaign_id,
+                campaign_id=works_scenario.campaign_id,
                 key=key,
                 member_id=member_id,
                 member_ids=ids,
@@ -617,27 +705,29 @@ def test_legacy_decisions_without_shares_remain_settled(scenario):
                 reason=None,
             )
 
-    db.run(insert_legacy_rows, scenario.staff)
-    assert open_claims(scenario) == 0
-    assert [len(row.owners) for row in schedule(scenario, scenario.one, scenario.other)] == [2, 2]
+    db.run(insert_legacy_rows, works_scenario.staff)
+    assert open_claims(works_scenario) == 0
+    assert [
+        len(row.owners) for row in schedule(works_scenario, works_scenario.one, works_scenario.other)
+    ] == [2, 2]
 
 
 @pytest.mark.variation
-def test_legacy_decisions_with_unnormalized_season_keys_remain_settled(scenario):
+def test_legacy_decisions_with_unnormalized_season_keys_remain_settled(works_scenario):
     """The legacy keys are hard-coded: SHA-256 of ``title:tv:2019:霧ノ国ⅱ`` and so on, normalized."""
     titles = {"霧の国 Ⅱ": "霧ノ国ii", "霧の国 第三期": "霧ノ国第三期", "Mist, Part 4": "mistpart4"}
     rows = [WorkRow(title, kind=WorkKind.tv, published="2019") for title in titles]
-    scenario.submit_works(scenario.one, *rows)
-    scenario.submit_works(scenario.other, *rows)
-    ids = sorted([scenario.one.member_id, scenario.other.member_id])
-    assert open_claims(scenario) == 3
+    works_scenario.submit_works(works_scenario.one, *rows)
+    works_scenario.submit_works(works_scenario.other, *rows)
+    ids = sorted([works_scenario.one.member_id, works_scenario.other.member_id])
+    assert open_claims(works_scenario) == 3
 
     def insert_legacy_rows(session, _actor):
         for title in titles.values():
             insert(
                 session,
                 "works_claim",
-                campaign_id=scenario.campaign_id,
+                campaign_id=works_scenario.campaign_id,
                 key=key_hash(f"title:tv:2019:{title}"),
                 member_id=None,
                 member_ids=ids,
@@ -647,9 +737,11 @@ def test_legacy_decisions_with_unnormalized_season_keys_remain_settled(scenario)
                 reason=None,
             )
 
-    db.run(insert_legacy_rows, scenario.staff)
-    assert open_claims(scenario) == 0
-    assert [len(row.owners) for row in schedule(scenario, scenario.one, scenario.other)] == [2, 2, 2]
+    db.run(insert_legacy_rows, works_scenario.staff)
+    assert open_claims(works_scenario) == 0
+    assert [
+        len(row.owners) for row in schedule(works_scenario, works_scenario.one, works_scenario.other)
+    ] == [2, 2, 2]
 
 
 # --- mail -----------------------------------------------------------------------------------------
@@ -661,29 +753,29 @@ def list_messages(session, _actor):
 
 
 @pytest.mark.usefixtures("all_public")
-def test_asked_members_are_emailed_once_without_naming_other_member(scenario):
+def test_asked_members_are_emailed_once_without_naming_other_member(works_scenario):
     def add_seats(session, _actor):
         for actor, role in (
-            (scenario.one, "manager"),
-            (scenario.other, "manager"),
-            (scenario.asked, "viewer"),
+            (works_scenario.one, "manager"),
+            (works_scenario.other, "manager"),
+            (works_scenario.asked, "viewer"),
         ):
-            member_id = scenario.other.member_id if actor is scenario.asked else actor.member_id
+            member_id = works_scenario.other.member_id if actor is works_scenario.asked else actor.member_id
             insert(session, "person", id=actor.person_id)
             insert(session, "seat", person_id=actor.person_id, member_id=member_id, roles=[role], title={})
         people = sa.text("SELECT id, email FROM person")
         return {row.id: row.email for row in session.execute(people)}
 
-    emails = db.run(add_seats, scenario.staff)
-    first_email, second_email = emails[scenario.one.person_id], emails[scenario.other.person_id]
+    emails = db.run(add_seats, works_scenario.staff)
+    first_email, second_email = emails[works_scenario.one.person_id], emails[works_scenario.other.person_id]
 
-    scenario.submit_works(scenario.one, *with_urls(MIST, ROCKET, *SEASONS))
-    scenario.submit_works(scenario.other, *with_urls(ALSO_MIST, ROCKET), WorkRow("Salt"))
-    assert (ask_claimants(scenario), ask_claimants(scenario)) == (2, 0)
-    messages = db.read(list_messages, scenario.staff)
+    works_scenario.submit_works(works_scenario.one, *with_urls(MIST, ROCKET, *SEASONS))
+    works_scenario.submit_works(works_scenario.other, *with_urls(ALSO_MIST, ROCKET), WorkRow("Salt"))
+    assert (ask_claimants(works_scenario), ask_claimants(works_scenario)) == (2, 0)
+    messages = db.read(list_messages, works_scenario.staff)
     assert sorted(message[:2] for message in messages) == sorted([(first_email, 2), (second_email, 2)])
     for _to, _count, context in messages:
-        for hidden in ("Salt", MIST.title, scenario.one.member_id, scenario.other.member_id):
+        for hidden in ("Salt", MIST.title, works_scenario.one.member_id, works_scenario.other.member_id):
             assert hidden not in context
 
 
@@ -800,7 +892,7 @@ def test_members_that_were_not_asked_learn_of_a_match_only_when_staff_assign_own
 
 
 @pytest.mark.shared("catalogue")
-def test_real_lists_are_scheduled_whole_unless_staff_merge_their_40_shared_works(scenario, shared_data):
+def test_real_lists_are_scheduled_whole_unless_staff_merge_their_40_shared_works(works_scenario, shared_data):
     from portal.core.actor import system_actor
     from portal.core.ids import new_id
 
@@ -814,7 +906,7 @@ def test_real_lists_are_scheduled_whole_unless_staff_merge_their_40_shared_works
             insert(
                 session,
                 "participation",
-                campaign_id=scenario.campaign_id,
+                campaign_id=works_scenario.campaign_id,
                 member_id=member_id,
                 state="joined",
             )
@@ -822,16 +914,16 @@ def test_real_lists_are_scheduled_whole_unless_staff_merge_their_40_shared_works
     db.run(join, system)
     submitted = {}
     for file in files:
-        scope = {"campaign_id": scenario.campaign_id, "member_id": members[file.stem]}
+        scope = {"campaign_id": works_scenario.campaign_id, "member_id": members[file.stem]}
         db.run(replace_rows, system, **scope, rows=read_works_file(file.read_bytes()).rows)
         submitted[scope["member_id"]] = db.run(submit_list, system, **scope, consent="public").id
-    assert open_claims(scenario) == 40
+    assert open_claims(works_scenario) == 40
 
     def build_schedule(session, _actor):
-        return build_works_schedule(session, scenario.campaign_id, submitted)
+        return build_works_schedule(session, works_scenario.campaign_id, submitted)
 
     assert len(db.read(build_schedule, system)) == 2070
-    assert db.run(settle_claims, system, campaign_id=scenario.campaign_id, reason="Rehearsal") == 40
+    assert db.run(settle_claims, system, campaign_id=works_scenario.campaign_id, reason="Rehearsal") == 40
     rows = db.read(build_schedule, system)
     assert len(rows) == 2030
     assert sum(len(row.owners) == 2 for row in rows) == 40
@@ -840,9 +932,11 @@ def test_real_lists_are_scheduled_whole_unless_staff_merge_their_40_shared_works
 
 @pytest.mark.variation
 @pytest.mark.parametrize("changes", [{"kind": WorkKind.other, "creators": ()}, {"published": "2012"}])
-def test_work_with_another_type_or_year_is_listed_separately_until_answered(scenario, changes):
+def test_work_with_another_type_or_year_is_listed_separately_until_answered(works_scenario, changes):
     film = WorkRow("Low Tide", kind=WorkKind.film, published="2013", creators=("Ida Voss",))
-    scenario.submit_works(scenario.one, film)
-    scenario.submit_works(scenario.other, replace(film, **changes), consent="withheld")
-    assert (open_claims(scenario), open_claims(scenario, scenario.one)) == (1, 0)
-    assert [len(row.owners) for row in schedule(scenario, scenario.one, scenario.other)] == [1, 1]
+    works_scenario.submit_works(works_scenario.one, film)
+    works_scenario.submit_works(works_scenario.other, replace(film, **changes), consent="withheld")
+    assert (open_claims(works_scenario), open_claims(works_scenario, works_scenario.one)) == (1, 0)
+    assert [
+        len(row.owners) for row in schedule(works_scenario, works_scenario.one, works_scenario.other)
+    ] == [1, 1]

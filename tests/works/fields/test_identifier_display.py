@@ -1,7 +1,5 @@
 """Identifiers on pages and in cells: validation status, links and column headings."""
 
-from pathlib import Path
-
 import pytest
 
 from portal.works.fields import identifier_cells
@@ -10,20 +8,19 @@ from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import IdentifierScheme, parse_identifier
 from portal.works.fields.work import WorkRow
 from portal.works.formats.spreadsheet import read_works_file
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_with_new_seat, small_app
-from tests.works.sample_lists import make_works_scenario
+from tests.support.app import client_with_new_seat
+from tests.support.html_checks import page, text_of
+from tests.support.works.sample_lists import make_works_scenario
 
 ISBN = parse_identifier("isbn", "9784088725093")
 SHORT_ISAN, WIKIDATA = parse_identifier("isan", "0000-0001-8CFA-0000"), parse_identifier("wikidata", "Q42")
 
 
 @pytest.mark.variation
-def test_works_page_shows_identifier_validity_and_noreferrer_links(tmp_path: Path, database):
-    with small_app(tmp_path, database) as app:
-        scenario = make_works_scenario()
-        scenario.fill(scenario.one, WorkRow("霧の灯台守", identifiers=(ISBN, SHORT_ISAN, WIKIDATA)))
-        response = client_with_new_seat(app, scenario.one).get(f"/campaigns/{scenario.campaign_id}/works")
+def test_works_page_shows_identifier_validity_and_noreferrer_links(app):
+    scenario = make_works_scenario()
+    scenario.fill(scenario.one, WorkRow("霧の灯台守", identifiers=(ISBN, SHORT_ISAN, WIKIDATA)))
+    response = client_with_new_seat(app, scenario.one).get(f"/campaigns/{scenario.campaign_id}/works")
     text = text_of(page(response.text))
     assert "ISBN 978-4-08-872509-3 ✓ check digit valid" in text
     assert "ISAN 0000-0001-8CFA-0000 format checked (check digit omitted)" in text

@@ -13,9 +13,9 @@ from portal.lib import readings
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.lists import missing_readings
 from portal.works.lists.service import get_draft_page, get_draft_works, undo_last_change
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_with_new_seat, submit
-from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
+from tests.support.app import client_with_new_seat, submit
+from tests.support.html_checks import page, text_of
+from tests.support.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 
 TYPED = replace(MIST, title="塩の道", reading="えんのみち")
 ENGLISH = WorkRow("Letters of Sand", kind=WorkKind.film)

@@ -24,19 +24,14 @@ from portal.works.fields.work import (
 from portal.works.lists import duplicates
 from portal.works.lists.service import get_draft_page, undo_last_change
 from portal.works.matching.merge import merge_work_rows
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_with_new_seat, submit
-from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
+from tests.support.app import client_with_new_seat, submit
+from tests.support.html_checks import page, text_of
+from tests.support.works.sample_lists import MIST, ROCKET, make_works_scenario
 
 ISBN, OTHER_ISBN = parse_identifier("isbn", "9784088725093"), parse_identifier("isbn", "9784101092058")
 MIST_VARIANT = WorkRow(
     "霧の燈台守", reading="キリノトウダイモリ", kind=WorkKind.tv, published="2014", identifiers=(ISBN,)
 )
-
-
-@pytest.fixture
-def scenario(database) -> WorksScenario:
-    return make_works_scenario()
 
 
 def duplicate_pairs(scenario, actor=None):
@@ -118,79 +113,86 @@ def test_merging_row_with_itself_changes_nothing(row):
 # --- use cases ------------------------------------------------------------------------------------
 
 
-def test_duplicate_rows_can_be_merged_and_the_merge_undone(scenario):
-    scenario.fill(scenario.one, ROCKET, MIST_VARIANT, replace(MIST, identifiers=(ISBN,)))
-    assert duplicate_pairs(scenario) == [(2, 3)]
-    before = draft_rows(scenario)
-    decide(scenario, duplicates.merge_rows, 2, 3)
-    assert sorted(draft_rows(scenario)) == [1, 2]
-    assert draft_rows(scenario)[2].title_en == MIST.title_en
-    assert OtherTitle(MIST.title) in draft_rows(scenario)[2].other_titles
-    assert db.read(get_draft_page, scenario.one, **scenario.scope(scenario.one), search=MIST.title).found == 1
-    assert duplicate_pairs(scenario) == []
+def test_duplicate_rows_can_be_merged_and_the_merge_undone(works_scenario):
+    works_scenario.fill(works_scenario.one, ROCKET, MIST_VARIANT, replace(MIST, identifiers=(ISBN,)))
+    assert duplicate_pairs(works_scenario) == [(2, 3)]
+    before = draft_rows(works_scenario)
+    decide(works_scenario, duplicates.merge_rows, 2, 3)
+    assert sorted(draft_rows(works_scenario)) == [1, 2]
+    assert draft_rows(works_scenario)[2].title_en == MIST.title_en
+    assert OtherTitle(MIST.title) in draft_rows(works_scenario)[2].other_titles
+    assert (
+        db.read(
+            get_draft_page, works_scenario.one, **works_scenario.scope(works_scenario.one), search=MIST.title
+        ).found
+        == 1
+    )
+    assert duplicate_pairs(works_scenario) == []
     db.run(
         undo_last_change,
-        scenario.one,
-        **scenario.scope(scenario.one),
-        expected_version=scenario.list(scenario.one).version,
+        works_scenario.one,
+        **works_scenario.scope(works_scenario.one),
+        expected_version=works_scenario.list(works_scenario.one).version,
     )
-    assert draft_rows(scenario) == before
+    assert draft_rows(works_scenario) == before
 
 
 @pytest.mark.variation
-def test_pair_marked_distinct_stays_hidden_until_a_title_changes(scenario):
-    scenario.fill(scenario.one, MIST, ROCKET, MIST, replace(MIST, published="2013"))
-    assert duplicate_pairs(scenario) == [(1, 3), (1, 4), (3, 4)]
-    version = scenario.list(scenario.one).version
-    decide(scenario, duplicates.mark_rows_distinct, 1, 4)
-    assert scenario.list(scenario.one).version == version  # the list is unchanged
-    assert duplicate_pairs(scenario) == [(1, 3)]
-    decide(scenario, duplicates.mark_rows_distinct, 3, 4)  # idempotent
-    scenario.fill(scenario.one, replace(MIST, published="2013"), MIST)
-    assert duplicate_pairs(scenario) == []  # the same works in another order, from a new file
-    scenario.fill(scenario.one, replace(MIST, published="2013"), replace(MIST, title=MIST.title + "！"))
-    assert duplicate_pairs(scenario) == [(1, 2)]
-    assert duplicate_pairs(scenario, scenario.other) == []
+def test_pair_marked_distinct_stays_hidden_until_a_title_changes(works_scenario):
+    works_scenario.fill(works_scenario.one, MIST, ROCKET, MIST, replace(MIST, published="2013"))
+    assert duplicate_pairs(works_scenario) == [(1, 3), (1, 4), (3, 4)]
+    version = works_scenario.list(works_scenario.one).version
+    decide(works_scenario, duplicates.mark_rows_distinct, 1, 4)
+    assert works_scenario.list(works_scenario.one).version == version  # the list is unchanged
+    assert duplicate_pairs(works_scenario) == [(1, 3)]
+    decide(works_scenario, duplicates.mark_rows_distinct, 3, 4)  # idempotent
+    works_scenario.fill(works_scenario.one, replace(MIST, published="2013"), MIST)
+    assert duplicate_pairs(works_scenario) == []  # the same works in another order, from a new file
+    works_scenario.fill(
+        works_scenario.one, replace(MIST, published="2013"), replace(MIST, title=MIST.title + "！")
+    )
+    assert duplicate_pairs(works_scenario) == [(1, 2)]
+    assert duplicate_pairs(works_scenario, works_scenario.other) == []
 
 
 @pytest.mark.variation
 @pytest.mark.parametrize("use_case", [duplicates.merge_rows, duplicates.mark_rows_distinct])
-def test_duplicate_decision_requires_owner_and_current_open_draft(scenario, use_case):
-    scenario.fill(scenario.one, MIST, MIST)
-    for actor, error in ((scenario.other, NotFound), (scenario.staff, Forbidden)):
+def test_duplicate_decision_requires_owner_and_current_open_draft(works_scenario, use_case):
+    works_scenario.fill(works_scenario.one, MIST, MIST)
+    for actor, error in ((works_scenario.other, NotFound), (works_scenario.staff, Forbidden)):
         with pytest.raises(error):
-            decide(scenario, use_case, 1, 2, actor=actor)
+            decide(works_scenario, use_case, 1, 2, actor=actor)
     with pytest.raises(StaleDataError):
-        decide(scenario, use_case, 1, 2, shown=0)
+        decide(works_scenario, use_case, 1, 2, shown=0)
     for first, second in ((1, 1), (1, 3), (3, 1)):
         with pytest.raises(NotFound):
-            decide(scenario, use_case, first, second)
-    scenario.submit(scenario.one)
+            decide(works_scenario, use_case, first, second)
+    works_scenario.submit(works_scenario.one)
     with pytest.raises(Conflict):
-        decide(scenario, use_case, 1, 2)
+        decide(works_scenario, use_case, 1, 2)
     with pytest.raises(NotFound):
         db.read(
-            duplicates.list_duplicate_works, scenario.staff, **scenario.scope(scenario.one)
+            duplicates.list_duplicate_works, works_scenario.staff, **works_scenario.scope(works_scenario.one)
         )  # drafts are private to the member
 
 
 # --- long lists -----------------------------------------------------------------------------------
 
 
-def test_long_list_uses_stored_duplicate_scan(scenario, monkeypatch):
+def test_long_list_uses_stored_duplicate_scan(works_scenario, monkeypatch):
     monkeypatch.setattr(duplicates, "MAX_INLINE_SCAN_ROWS", 2)
-    scope = scenario.scope(scenario.one)
-    scenario.fill(scenario.one, MIST, ROCKET, MIST, ROCKET, WorkRow("塩"))
-    view = db.read(duplicates.list_duplicate_works, scenario.one, **scope)
+    scope = works_scenario.scope(works_scenario.one)
+    works_scenario.fill(works_scenario.one, MIST, ROCKET, MIST, ROCKET, WorkRow("塩"))
+    view = db.read(duplicates.list_duplicate_works, works_scenario.one, **scope)
     assert (view.looked, view.pairs) == (False, ())
-    decide(scenario, duplicates.mark_rows_distinct, 2, 4)
-    scan = db.read(duplicates.scan_for_duplicates, scenario.one, **scope)
+    decide(works_scenario, duplicates.mark_rows_distinct, 2, 4)
+    scan = db.read(duplicates.scan_for_duplicates, works_scenario.one, **scope)
     assert scan.pairs == [[1, 3]]
-    db.run(lambda s, _a: duplicates.save_duplicate_scan(s, scan), scenario.one)
-    view = db.read(duplicates.list_duplicate_works, scenario.one, **scope)
-    assert (view.looked, view.current, duplicate_pairs(scenario)) == (True, True, [(1, 3)])
-    decide(scenario, duplicates.merge_rows, 1, 3)
-    view = db.read(duplicates.list_duplicate_works, scenario.one, **scope)
+    db.run(lambda s, _a: duplicates.save_duplicate_scan(s, scan), works_scenario.one)
+    view = db.read(duplicates.list_duplicate_works, works_scenario.one, **scope)
+    assert (view.looked, view.current, duplicate_pairs(works_scenario)) == (True, True, [(1, 3)])
+    decide(works_scenario, duplicates.merge_rows, 1, 3)
+    view = db.read(duplicates.list_duplicate_works, works_scenario.one, **scope)
     assert (view.looked, view.current, view.pairs) == (True, False, ())
 
 

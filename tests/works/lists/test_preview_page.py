@@ -4,10 +4,10 @@ import re
 
 import pytest
 
-from tests.application.small_app import submit
+from tests.support.app import submit
 from tests.support.marked_sheets import build_hidden_columns
 from tests.support.works.list_page import WorksListPage
-from tests.works.sample_lists import make_works_scenario
+from tests.support.works.sample_lists import make_works_scenario
 from tests.works.workbooks import build_xlsx
 
 pytestmark = pytest.mark.variation

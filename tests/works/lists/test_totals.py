@@ -12,14 +12,9 @@ from portal.works.member_merge import move_member
 from portal.works.submissions.service import count_works_by_consent
 from tests.support.column_limits import drop_column_limits
 from tests.support.works.query_cost import count_sqlite_steps
-from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
+from tests.support.works.sample_lists import MIST, ROCKET
 
 pytestmark = pytest.mark.both_databases
-
-
-@pytest.fixture
-def scenario(database) -> WorksScenario:
-    return make_works_scenario()
 
 
 def execute(*statements):
@@ -37,58 +32,63 @@ def draft_totals(scenario):
     )
 
 
-def test_draft_totals_follow_every_change(scenario):
+def test_draft_totals_follow_every_change(works_scenario):
     def change(function, **arguments):
         db.run(
             function,
-            scenario.one,
-            **scenario.scope(scenario.one),
-            expected_version=scenario.list(scenario.one).version,
+            works_scenario.one,
+            **works_scenario.scope(works_scenario.one),
+            expected_version=works_scenario.list(works_scenario.one).version,
             **arguments,
         )
-        return draft_totals(scenario)
+        return draft_totals(works_scenario)
 
-    scenario.fill(scenario.one, MIST, ROCKET)
+    works_scenario.fill(works_scenario.one, MIST, ROCKET)
     assert change(save_row, cells={TITLE_FIELDS[0]: "Salt"}) == (3, 3, 3)
     assert change(delete_row, number=1) == (2, 2, 2)
     assert change(undo_last_change) == (3, 3, 3)
-    scenario.fill(scenario.other, MIST, WorkRow("Sand"))
-    db.run(move_member, scenario.staff, twin_id=scenario.other.member_id, kept_id=scenario.one.member_id)
-    assert draft_totals(scenario) == (4, 4, 4)
+    works_scenario.fill(works_scenario.other, MIST, WorkRow("Sand"))
+    db.run(
+        move_member,
+        works_scenario.staff,
+        twin_id=works_scenario.other.member_id,
+        kept_id=works_scenario.one.member_id,
+    )
+    assert draft_totals(works_scenario) == (4, 4, 4)
 
 
-def test_draft_changed_by_earlier_release_is_recounted(scenario):
-    scenario.fill(scenario.one, MIST, ROCKET)
+def test_draft_changed_by_earlier_release_is_recounted(works_scenario):
+    works_scenario.fill(works_scenario.one, MIST, ROCKET)
     execute("DELETE FROM works_row WHERE number = 1", "UPDATE works_list SET version = version + 1")
-    assert draft_totals(scenario) == (1, 1, 1)
+    assert draft_totals(works_scenario) == (1, 1, 1)
 
 
 @pytest.mark.variation
-def test_submission_totals_are_computed_when_not_stored(scenario):
-    submission = scenario.submit_works(
-        scenario.one, MIST, ROCKET, WorkRow("Salt", consent=WorkListing.withheld, territories=("JP",))
+def test_submission_totals_are_computed_when_not_stored(works_scenario):
+    submission = works_scenario.submit_works(
+        works_scenario.one, MIST, ROCKET, WorkRow("Salt", consent=WorkListing.withheld, territories=("JP",))
     )
 
     def totals(session, _actor):
         return count_works_by_consent(session, submission.id), stats.campaign_works_stats(
-            session, scenario.campaign_id
+            session, works_scenario.campaign_id
         )
 
-    stored = db.read(totals, scenario.staff)
+    stored = db.read(totals, works_scenario.staff)
     assert stored[0] == {WorkListing.public: 2, WorkListing.withheld: 1}
     assert (stored[1].total, stored[1].territories) == (3, {"JP": 1})
     execute("DELETE FROM works_submission_totals")
-    assert db.read(totals, scenario.staff) == stored
+    assert db.read(totals, works_scenario.staff) == stored
 
 
 @pytest.mark.variation
-def test_the_migration_stores_the_totals_of_existing_lists(scenario):
+def test_the_migration_stores_the_totals_of_existing_lists(works_scenario):
     def read_totals():
         with db.transaction() as session:
             queries = ("totals, totals_version FROM works_list", "* FROM works_submission_totals")
             return [session.execute(sa.text(f"SELECT {query}")).all() for query in queries]
 
-    scenario.submit_works(scenario.one, MIST, MIST)
+    works_scenario.submit_works(works_scenario.one, MIST, MIST)
     before = read_totals()
     execute(
         "CREATE TABLE alembic_version (version_num VARCHAR(32) PRIMARY KEY)",
@@ -100,13 +100,13 @@ def test_the_migration_stores_the_totals_of_existing_lists(scenario):
     assert read_totals() == before
 
 
-def test_reading_a_page_and_the_totals_does_not_grow_with_the_list(scenario):
+def test_reading_a_page_and_the_totals_does_not_grow_with_the_list(works_scenario):
     def measure(actor, size):
-        submission = scenario.submit_works(actor, *(WorkRow(f"Work {size} {n}") for n in range(size)))
+        submission = works_scenario.submit_works(actor, *(WorkRow(f"Work {size} {n}") for n in range(size)))
         with count_sqlite_steps() as steps:
             for function in (get_works_list, get_draft_page, stats.draft_works_stats):
-                db.read(function, actor, **scenario.scope(actor))
+                db.read(function, actor, **works_scenario.scope(actor))
             db.read(lambda session, _actor: count_works_by_consent(session, submission.id), actor)
         return len(steps)
 
-    assert measure(scenario.one, 60) * 1.1 >= measure(scenario.other, 300)
+    assert measure(works_scenario.one, 60) * 1.1 >= measure(works_scenario.other, 300)

@@ -20,14 +20,9 @@ from portal.works.lists.service import (
 )
 from portal.works.lists.uploads import clean_up_staged_rows
 from portal.works.submissions.service import submit_list
-from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
+from tests.support.works.sample_lists import MIST, ROCKET
 
 pytestmark = pytest.mark.both_databases
-
-
-@pytest.fixture
-def scenario(database) -> WorksScenario:
-    return make_works_scenario()
 
 
 def count_staged_rows() -> int:
@@ -46,9 +41,9 @@ def version(actor, scope):
 
 @pytest.mark.variation
 @pytest.mark.parametrize("change", ["replace", "add", "delete", "edit", "new"])
-def test_the_last_change_of_a_draft_can_be_undone_once(scenario, change):
-    actor, scope = scenario.one, scenario.scope(scenario.one)
-    scenario.fill(scenario.one, MIST, ROCKET, WorkRow(title="Salt"))
+def test_the_last_change_of_a_draft_can_be_undone_once(works_scenario, change):
+    actor, scope = works_scenario.one, works_scenario.scope(works_scenario.one)
+    works_scenario.fill(works_scenario.one, MIST, ROCKET, WorkRow(title="Salt"))
     before = draft_rows(actor, scope)
     assert len(before) == 3
     if change in {"replace", "add"}:
@@ -72,9 +67,9 @@ def test_the_last_change_of_a_draft_can_be_undone_once(scenario, change):
 
 
 @pytest.mark.variation
-def test_undo_with_stale_version_is_rejected(scenario):
-    actor, scope = scenario.one, scenario.scope(scenario.one)
-    scenario.fill(scenario.one, MIST, ROCKET, WorkRow(title="Salt"))
+def test_undo_with_stale_version_is_rejected(works_scenario):
+    actor, scope = works_scenario.one, works_scenario.scope(works_scenario.one)
+    works_scenario.fill(works_scenario.one, MIST, ROCKET, WorkRow(title="Salt"))
     db.run(delete_row, actor, **scope, number=1, expected_version=version(actor, scope))
     stale_version = version(actor, scope)
     db.run(delete_row, actor, **scope, number=2, expected_version=stale_version)
@@ -84,11 +79,11 @@ def test_undo_with_stale_version_is_rejected(scenario):
     assert [number for number, _ in draft_rows(actor, scope)] == [2, 3]
 
 
-def test_undo_is_rejected_for_submitted_list_or_another_member(scenario):
-    actor, scope = scenario.one, scenario.scope(scenario.one)
-    scenario.fill(scenario.one, MIST, ROCKET, WorkRow(title="Salt"))
+def test_undo_is_rejected_for_submitted_list_or_another_member(works_scenario):
+    actor, scope = works_scenario.one, works_scenario.scope(works_scenario.one)
+    works_scenario.fill(works_scenario.one, MIST, ROCKET, WorkRow(title="Salt"))
     db.run(delete_row, actor, **scope, number=1, expected_version=version(actor, scope))
-    other = scenario.other
+    other = works_scenario.other
     with pytest.raises(NotFound):
         db.run(undo_last_change, other, **scope, expected_version=version(actor, scope))
     db.run(submit_list, actor, **scope, consent=WorkListing.public, expected_version=version(actor, scope))
@@ -97,10 +92,10 @@ def test_undo_is_rejected_for_submitted_list_or_another_member(scenario):
 
 
 @pytest.mark.variation
-def test_undo_data_is_deleted_after_one_day(scenario):
+def test_undo_data_is_deleted_after_one_day(works_scenario):
     now = datetime.now(UTC)  # staged row keys start with a timestamp
-    actor, scope = replace(scenario.one, at=now), scenario.scope(scenario.one)
-    scenario.fill(actor, MIST, ROCKET)
+    actor, scope = replace(works_scenario.one, at=now), works_scenario.scope(works_scenario.one)
+    works_scenario.fill(actor, MIST, ROCKET)
     db.run(delete_row, actor, **scope, number=1, expected_version=version(actor, scope))
     assert count_staged_rows() == 1
     db.run(clean_up_staged_rows, replace(actor, at=now + timedelta(hours=23)))

@@ -21,21 +21,15 @@ from portal.works.lists.invalid_rows import get_invalid_row
 from portal.works.lists.service import get_draft_works, undo_last_change
 from portal.works.lists.uploads import confirm_upload, get_upload_preview
 from portal.works.models import Upload
-from tests.application.small_app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat, submit
 from tests.support.works.list_page import WorksListPage
-from tests.works.sample_lists import WorksScenario, make_works_scenario
 from tests.works.workbooks import build_xlsx
 
 
 @pytest.fixture
-def scenario(app) -> WorksScenario:
-    return make_works_scenario()
-
-
-@pytest.fixture
-def member(app, scenario):
+def member(app, works_scenario):
     """Return the works list page of a signed-in member."""
-    return WorksListPage(app, scenario)
+    return WorksListPage(app, works_scenario)
 
 
 @pytest.mark.variation
@@ -368,10 +362,10 @@ def test_columns_without_known_headings_are_guessed_from_values():
     assert [row.title for row in explicit.rows] == ["B"]
 
 
-def test_upload_is_hidden_from_other_members_and_staff(app, scenario, member):
+def test_upload_is_hidden_from_other_members_and_staff(app, works_scenario, member):
     member.upload(CSV_WITH_ERRORS.encode())
-    other = client_with_new_seat(app, scenario.other)
+    other = client_with_new_seat(app, works_scenario.other)
     for path in ("/preview", "/remarks", "/mend/1"):
         assert other.get(member.home + path).status_code == 404
     with pytest.raises(Forbidden):
-        db.read(get_upload_preview, scenario.staff, **member.scope())
+        db.read(get_upload_preview, works_scenario.staff, **member.scope())

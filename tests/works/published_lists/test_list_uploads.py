@@ -12,11 +12,8 @@ from portal.core.digest import digest_bytes
 from portal.drafting.imports.reader import import_text
 from portal.sending.drafts import create_letter
 from portal.works.published_lists import service, tasks
-from tests.application.small_app import client_of, submit
+from tests.support.app import client_of, submit
 from tests.support.scenarios.office import LETTER
-from tests.support.sending.fixtures import app, office
-
-__all__ = ["app", "office"]
 
 pytestmark = pytest.mark.integration
 

@@ -29,15 +29,11 @@ from portal.works.published_lists.result_pages import ResultIndex
 from portal.works.published_lists.service import list_results
 from portal.works.submissions.review import return_submission
 from portal.works.submissions.service import submit_list
-from tests.application.small_app import client_of, submit
-from tests.identity.pages import small_app
+from tests.support.app import client_of, create_test_app, submit
 from tests.support.arguments import circulation_arguments
 from tests.support.scenarios.office import LETTER, create_office
-from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_holders import JANE, LINES, YUI, Holder, read_emails
 from tests.support.statements import record_statements
-
-__all__ = ["app", "office"]
 
 pytestmark = pytest.mark.integration
 
@@ -187,7 +183,7 @@ def test_possible_match_counts_only_if_its_owner_has_confirmed_it_since_the_roun
 
 @pytest.mark.both_databases
 def test_resubmitting_and_checking_again_keep_answers_to_unchanged_works(tmp_path, database):
-    site = Site(small_app(tmp_path / "data"), create_office())
+    site = Site(create_test_app(tmp_path / "data"), create_office())
     jane = site.jane
     db.run(service.answer_matches, jane.actor, **jane.scope, keys=[site.get_key(jane)], confirm=True)
     site.submit(jane, replace(TIDES, title="Tides (rev.)"), replace(LIGHTS, notice="© Acme"))
@@ -329,7 +325,7 @@ def test_member_answers_every_page_at_once_and_earlier_answers_are_kept(site):
 
 @pytest.mark.both_databases
 def test_pages_agree_with_the_export_without_loading_unchanged_lists(tmp_path, database, monkeypatch):
-    site = Site(small_app(tmp_path / "data"), create_office())
+    site = Site(create_test_app(tmp_path / "data"), create_office())
     jane, staff = site.jane, site.office.staff
 
     def read_pages():

@@ -8,6 +8,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.config.settings import ROOT
 from portal.works.claims.service import count_open_claims
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.validation import WorkColumns
@@ -16,17 +17,11 @@ from portal.works.matching.keys import build_match_keys, get_match_keys, pack_ma
 from portal.works.submissions.overlaps import find_numbers_by_key
 from portal.works.submissions.review import return_submission
 from portal.works.submissions.service import key_hash, submit_list
-from tests.conftest import ROOT
-from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
+from tests.support.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 
 pytestmark = pytest.mark.both_databases
 
 ISBN = parse_identifier("isbn", "9784088725093")
-
-
-@pytest.fixture
-def scenario(database) -> WorksScenario:
-    return make_works_scenario()
 
 
 def table(name: str) -> list[tuple[object, ...]]:
@@ -52,61 +47,63 @@ def test_packed_match_keys_round_trip_with_row_numbers():
 
 
 @pytest.mark.variation
-def test_key_table_stores_only_keys_shared_by_several_members(scenario):
-    scenario.submit_works(scenario.one, MIST, ROCKET, WorkRow("Salt"))
+def test_key_table_stores_only_keys_shared_by_several_members(works_scenario):
+    works_scenario.submit_works(works_scenario.one, MIST, ROCKET, WorkRow("Salt"))
     assert table("works_key") == []
-    other = scenario.submit_works(scenario.other, WorkRow("Sand"), replace(MIST, title_en=""))
+    other = works_scenario.submit_works(works_scenario.other, WorkRow("Sand"), replace(MIST, title_en=""))
     rows = table("works_key")
     assert len({key for key, _, _ in rows}) == 2  # The title key and its loose key.
     assert (other.id, 2) in {(owner, number) for _, owner, number in rows}
     assert len(rows) == 4
-    assert open_claims(scenario) == 1
+    assert open_claims(works_scenario) == 1
 
 
-def test_submitted_rows_are_found_by_key_hash(scenario):
-    submission = scenario.submit_works(scenario.one, MIST, ROCKET, replace(ROCKET, identifiers=(ISBN,)))
+def test_submitted_rows_are_found_by_key_hash(works_scenario):
+    submission = works_scenario.submit_works(
+        works_scenario.one, MIST, ROCKET, replace(ROCKET, identifiers=(ISBN,))
+    )
     keys = [
         [key_hash(key) for key in get_match_keys(row)]
         for row in (MIST, ROCKET, WorkRow("", identifiers=(ISBN,)))
     ]
 
     def numbers(*hashes):
-        return db.read(lambda s, _a: find_numbers_by_key(s, submission.id, hashes), scenario.one)
+        return db.read(lambda s, _a: find_numbers_by_key(s, submission.id, hashes), works_scenario.one)
 
     assert (numbers(keys[0][0]), numbers(keys[1][0]), numbers(keys[2][0])) == ([1], [2, 3], [3])
     assert (numbers(keys[2][0], keys[0][-1]), numbers(), numbers("0" * 64)) == ([1, 3], [], [])
 
 
 @pytest.mark.variation
-def test_resubmitted_list_is_matched_against_other_lists_again(scenario):
-    first = scenario.submit_works(scenario.one, MIST)
-    scenario.submit_works(scenario.other, MIST)
+def test_resubmitted_list_is_matched_against_other_lists_again(works_scenario):
+    first = works_scenario.submit_works(works_scenario.one, MIST)
+    works_scenario.submit_works(works_scenario.other, MIST)
     before = len(table("works_key"))
     db.run(
         return_submission,
-        scenario.staff,
-        **scenario.scope(scenario.one),
+        works_scenario.staff,
+        **works_scenario.scope(works_scenario.one),
         submission_id=first.id,
         reason="A year.",
     )
-    assert open_claims(scenario) == 0
-    scenario.submit_works(scenario.one, ROCKET, MIST)
-    assert open_claims(scenario) == 1
+    assert open_claims(works_scenario) == 0
+    works_scenario.submit_works(works_scenario.one, ROCKET, MIST)
+    assert open_claims(works_scenario) == 1
     assert len(table("works_key")) == before * 3 // 2  # a third submission with the same keys
 
 
 @pytest.mark.integration
-def test_overlap_is_detected_between_concurrent_submissions(scenario):
-    scenario.fill(scenario.one, MIST)
-    scenario.fill(scenario.other, MIST)
-    second = threading.Thread(target=scenario.submit, args=(scenario.other,))
+def test_overlap_is_detected_between_concurrent_submissions(works_scenario):
+    works_scenario.fill(works_scenario.one, MIST)
+    works_scenario.fill(works_scenario.other, MIST)
+    second = threading.Thread(target=works_scenario.submit, args=(works_scenario.other,))
     with db.transaction() as session:
-        submit_list(session, scenario.one, **scenario.scope(scenario.one), consent="public")
+        submit_list(session, works_scenario.one, **works_scenario.scope(works_scenario.one), consent="public")
         second.start()
         second.join(1)  # long enough to finish, unless a lock blocks it
     second.join()
     assert len({owner for _, owner, _ in table("works_key")}) == 2
-    assert open_claims(scenario) == 1
+    assert open_claims(works_scenario) == 1
 
 
 @pytest.mark.integration
@@ -154,12 +151,16 @@ def test_submit_and_claim_query_counts_are_independent_of_list_size(database):
 
 
 @pytest.mark.variation
-def test_migration_builds_match_keys_for_existing_submissions(scenario, monkeypatch):
+def test_migration_builds_match_keys_for_existing_submissions(works_scenario, monkeypatch):
     # Lists from before version 0.4 have no loose keys.
     monkeypatch.setattr("portal.works.matching.keys.add_loose_keys", lambda keys, _creators: keys)
     path = next((ROOT / "migrations" / "versions").glob("*_meeting.py"))
-    scenario.submit_works(scenario.one, MIST, ROCKET, WorkRow("霧 第2期", url="https://c.example/1"))
-    scenario.submit_works(scenario.other, replace(ROCKET, identifiers=(ISBN,)), MIST, WorkRow("霧 Ⅱ"))
+    works_scenario.submit_works(
+        works_scenario.one, MIST, ROCKET, WorkRow("霧 第2期", url="https://c.example/1")
+    )
+    works_scenario.submit_works(
+        works_scenario.other, replace(ROCKET, identifiers=(ISBN,)), MIST, WorkRow("霧 Ⅱ")
+    )
     before = table("works_submitted_keys"), table("works_key")
     assert all(map(len, before))
     with db.get_database().write.begin() as connection:

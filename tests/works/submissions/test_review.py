@@ -43,30 +43,28 @@ from portal.works.matching.diff import COMPARED_FIELDS, WorkDifference, diff_wor
 from portal.works.submissions import changes
 from portal.works.submissions import review as submissions_review
 from portal.works.submissions.review import get_submission_remarks, list_own_remarks, save_work_remark
-from tests.application.html_checks import page, text_of
-from tests.application.small_app import client_with_new_seat, small_app, submit
+from tests.support.app import client_with_new_seat, create_test_app, submit
+from tests.support.databases import use_sqlite_copy
+from tests.support.html_checks import page, text_of
 from tests.support.tiers import sample_size
-from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
+from tests.support.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 
 SALT = WorkRow("塩の道", kind=WorkKind.film, published="2013")
 
 
-@pytest.fixture
-def scenario(database) -> WorksScenario:
-    return make_works_scenario()
-
-
 @pytest.fixture(scope="module")
-def app(tmp_path_factory: pytest.TempPathFactory, sqlite_template: Path) -> Iterator[Flask]:
-    with small_app(tmp_path_factory.mktemp("review"), sqlite_template) as application:
+def shared_app(tmp_path_factory: pytest.TempPathFactory, sqlite_template: Path) -> Iterator[Flask]:
+    folder = tmp_path_factory.mktemp("review")
+    with use_sqlite_copy(sqlite_template, folder):
+        application = create_test_app(folder)
         application.extensions["database"] = db.get_database()
         yield application
 
 
 @pytest.fixture
-def web_scenario(app: Flask) -> Iterator[WorksScenario]:
+def web_scenario(shared_app: Flask) -> Iterator[WorksScenario]:
     """Return a new scenario in this module's shared application."""
-    db.set_database(app.extensions["database"])
+    db.set_database(shared_app.extensions["database"])
     yield make_works_scenario()
     db.set_database(None)
 
@@ -103,8 +101,8 @@ work_rows = st.builds(
 
 
 @given(row=work_rows)
-def test_work_form_round_trips_every_field(app, row):
-    with app.test_request_context():
+def test_work_form_round_trips_every_field(shared_app, row):
+    with shared_app.test_request_context():
         form = WorkForm(MultiDict(WorkForm.get_initial_data(row)), meta={"csrf": False}).prepare()
         assert not [name for name in COMPARED_FIELDS if name not in form]
         assert form.validate() or set(form.errors) == {"version"}, form.errors
@@ -112,8 +110,11 @@ def test_work_form_round_trips_every_field(app, row):
         assert parse_work_row(form.cells(), lambda *what: problems.append(what)) == row, problems
 
 
-def test_optional_form_sections_expand_only_with_values_or_errors(app, web_scenario):
-    client, home = client_with_new_seat(app, web_scenario.one), f"/campaigns/{web_scenario.campaign_id}/works"
+def test_optional_form_sections_expand_only_with_values_or_errors(shared_app, web_scenario):
+    client, home = (
+        client_with_new_seat(shared_app, web_scenario.one),
+        f"/campaigns/{web_scenario.campaign_id}/works",
+    )
     web_scenario.fill(
         web_scenario.one, ROCKET, replace(MIST, reserved=False), replace(SALT, rights=(WorkRight.adaptation,))
     )
@@ -179,114 +180,116 @@ def previous_remarks(scenario, submission):
 
 
 @pytest.mark.variation
-def test_remarks_are_sent_on_return_and_answered_by_editing_works(scenario):
-    scenario.fill(scenario.one, WorkRow("Gone before"), MIST, ROCKET, SALT, WorkRow("夜"))
-    delete_row(scenario, 1)  # the draft's numbers have a gap: 2 to 5
-    first = scenario.submit(scenario.one)
+def test_remarks_are_sent_on_return_and_answered_by_editing_works(works_scenario):
+    works_scenario.fill(works_scenario.one, WorkRow("Gone before"), MIST, ROCKET, SALT, WorkRow("夜"))
+    delete_row(works_scenario, 1)  # the draft's numbers have a gap: 2 to 5
+    first = works_scenario.submit(works_scenario.one)
     for number in (1, 2, 3):
-        remark(scenario, first, number)
-    remark(scenario, first, 4)
-    remark(scenario, first, 4, " ")  # a blank remark deletes it
-    assert own_remarks(scenario) == []
-    return_submission(scenario, first)
-    assert own_remarks(scenario) == [(1, 2, ()), (2, 3, ()), (3, 4, ())]
-    change(scenario, 3, title="潮騒ロケット2", kind="tv", published="2021")
-    delete_row(scenario, 4)
-    assert own_remarks(scenario) == [(1, 2, ()), (2, 3, ("title",)), (3, None, ())]
-    second = scenario.submit(scenario.one)
-    assert own_remarks(scenario) == []
-    assert previous_remarks(scenario, second) == [
+        remark(works_scenario, first, number)
+    remark(works_scenario, first, 4)
+    remark(works_scenario, first, 4, " ")  # a blank remark deletes it
+    assert own_remarks(works_scenario) == []
+    return_submission(works_scenario, first)
+    assert own_remarks(works_scenario) == [(1, 2, ()), (2, 3, ()), (3, 4, ())]
+    change(works_scenario, 3, title="潮騒ロケット2", kind="tv", published="2021")
+    delete_row(works_scenario, 4)
+    assert own_remarks(works_scenario) == [(1, 2, ()), (2, 3, ("title",)), (3, None, ())]
+    second = works_scenario.submit(works_scenario.one)
+    assert own_remarks(works_scenario) == []
+    assert previous_remarks(works_scenario, second) == [
         (1, 1, (), False), (2, 2, ("title",), True), (3, None, (), True),
     ]  # fmt: skip
-    assert previous_remarks(scenario, first) == []
+    assert previous_remarks(works_scenario, first) == []
 
 
-def test_remarks_follow_their_works_when_list_is_replaced(scenario):
-    scenario.fill(scenario.one, MIST, ROCKET, SALT)
-    first = scenario.submit(scenario.one)
+def test_remarks_follow_their_works_when_list_is_replaced(works_scenario):
+    works_scenario.fill(works_scenario.one, MIST, ROCKET, SALT)
+    first = works_scenario.submit(works_scenario.one)
     for number in (1, 2, 3):
-        remark(scenario, first, number)
-    return_submission(scenario, first, "See there.")
-    scenario.fill(scenario.one, WorkRow("夜"), replace(ROCKET, reading="シオサイ"), MIST)
-    assert own_remarks(scenario) == [(1, 3, ()), (2, 2, ("reading",)), (3, None, ())]
-    assert previous_remarks(scenario, scenario.submit(scenario.one))[0] == (1, 3, (), False)
+        remark(works_scenario, first, number)
+    return_submission(works_scenario, first, "See there.")
+    works_scenario.fill(works_scenario.one, WorkRow("夜"), replace(ROCKET, reading="シオサイ"), MIST)
+    assert own_remarks(works_scenario) == [(1, 3, ()), (2, 2, ("reading",)), (3, None, ())]
+    assert previous_remarks(works_scenario, works_scenario.submit(works_scenario.one))[0] == (1, 3, (), False)
 
 
 @pytest.mark.variation
 @pytest.mark.parametrize(("add", "place"), [(False, 3), (True, 2)])
-def test_remark_follows_its_work_when_a_file_is_uploaded(scenario, add, place):
-    scenario.fill(scenario.one, WorkRow("Alpha Voyage"), WorkRow("Beta Garden"))
-    first = scenario.submit(scenario.one)
-    remark(scenario, first, 2)
-    return_submission(scenario, first)
-    data, scope = b"Title\nNew Opening\nAlpha Voyage\nBeta Garden\n", scenario.scope(scenario.one)
+def test_remark_follows_its_work_when_a_file_is_uploaded(works_scenario, add, place):
+    works_scenario.fill(works_scenario.one, WorkRow("Alpha Voyage"), WorkRow("Beta Garden"))
+    first = works_scenario.submit(works_scenario.one)
+    remark(works_scenario, first, 2)
+    return_submission(works_scenario, first)
+    data, scope = b"Title\nNew Opening\nAlpha Voyage\nBeta Garden\n", works_scenario.scope(works_scenario.one)
     upload = db.run(
         save_upload,
-        scenario.one,
+        works_scenario.one,
         **scope,
         file_name="works.csv",
         data=data,
         result=read_works_file(data),
     )
-    db.run(confirm_upload, scenario.one, **scope, upload_id=upload.id, add=add)
-    assert own_remarks(scenario) == [(2, place, ())]
+    db.run(confirm_upload, works_scenario.one, **scope, upload_id=upload.id, add=add)
+    assert own_remarks(works_scenario) == [(2, place, ())]
 
 
 @pytest.mark.variation
-def test_remarks_follow_their_works_when_replacement_is_undone(scenario):
-    scenario.fill(scenario.one, ROCKET, MIST)
-    scenario.fill(scenario.one, MIST, SALT)
-    first = scenario.submit(scenario.one)
-    remark(scenario, first, 1)
-    return_submission(scenario, first)
+def test_remarks_follow_their_works_when_replacement_is_undone(works_scenario):
+    works_scenario.fill(works_scenario.one, ROCKET, MIST)
+    works_scenario.fill(works_scenario.one, MIST, SALT)
+    first = works_scenario.submit(works_scenario.one)
+    remark(works_scenario, first, 1)
+    return_submission(works_scenario, first)
     db.run(
         undo_last_change,
-        scenario.one,
-        **scenario.scope(scenario.one),
-        expected_version=scenario.list(scenario.one).version,
+        works_scenario.one,
+        **works_scenario.scope(works_scenario.one),
+        expected_version=works_scenario.list(works_scenario.one).version,
     )
-    assert own_remarks(scenario) == [(1, 2, ())]
+    assert own_remarks(works_scenario) == [(1, 2, ())]
 
 
 @pytest.mark.variation
-def test_remark_on_deleted_work_does_not_attach_to_new_work(scenario):
-    scenario.fill(scenario.one, MIST, ROCKET)
-    first = scenario.submit(scenario.one)
-    remark(scenario, first, 2)
-    return_submission(scenario, first)
-    delete_row(scenario, 2)
-    change(scenario, None, title="夜")
-    assert own_remarks(scenario) == [(2, None, ())]
-    scenario.fill(scenario.one, SALT, add=True)
-    assert own_remarks(scenario) == [(2, None, ())]
-    assert previous_remarks(scenario, scenario.submit(scenario.one)) == [(2, None, (), True)]
+def test_remark_on_deleted_work_does_not_attach_to_new_work(works_scenario):
+    works_scenario.fill(works_scenario.one, MIST, ROCKET)
+    first = works_scenario.submit(works_scenario.one)
+    remark(works_scenario, first, 2)
+    return_submission(works_scenario, first)
+    delete_row(works_scenario, 2)
+    change(works_scenario, None, title="夜")
+    assert own_remarks(works_scenario) == [(2, None, ())]
+    works_scenario.fill(works_scenario.one, SALT, add=True)
+    assert own_remarks(works_scenario) == [(2, None, ())]
+    assert previous_remarks(works_scenario, works_scenario.submit(works_scenario.one)) == [
+        (2, None, (), True)
+    ]
 
 
-def test_remark_is_staff_only_until_sent_and_immutable_afterwards(scenario):
-    submission = scenario.submit_works(scenario.one, MIST)
-    scope = {**scenario.scope(scenario.one), "submission_id": submission.id}
+def test_remark_is_staff_only_until_sent_and_immutable_afterwards(works_scenario):
+    submission = works_scenario.submit_works(works_scenario.one, MIST)
+    scope = {**works_scenario.scope(works_scenario.one), "submission_id": submission.id}
     with pytest.raises(ValidationError):
-        return_submission(scenario, submission, " ")
-    remark(scenario, submission, 1)
-    assert db.read(get_submission_remarks, scenario.one, **scope) == ({}, ())
-    assert db.read(get_submission_remarks, scenario.staff, **scope)[0][1].text == "The year?"
+        return_submission(works_scenario, submission, " ")
+    remark(works_scenario, submission, 1)
+    assert db.read(get_submission_remarks, works_scenario.one, **scope) == ({}, ())
+    assert db.read(get_submission_remarks, works_scenario.staff, **scope)[0][1].text == "The year?"
     for number, text, error in ((2, "x", NotFound), (0, "x", NotFound), (1, "x" * 1001, ValidationError)):
         with pytest.raises(error):
-            remark(scenario, submission, number, text)
+            remark(works_scenario, submission, number, text)
     with pytest.raises(Forbidden):
-        db.run(save_work_remark, scenario.one, **scope, number=1, text="x")
+        db.run(save_work_remark, works_scenario.one, **scope, number=1, text="x")
     with pytest.raises(NotFound):
-        db.read(get_submission_remarks, scenario.other, **scope)
-    assert scenario.list(scenario.one).state == "submitted"
-    return_submission(scenario, submission)
-    assert db.read(get_submission_remarks, scenario.one, **scope)[0][1].sent
+        db.read(get_submission_remarks, works_scenario.other, **scope)
+    assert works_scenario.list(works_scenario.one).state == "submitted"
+    return_submission(works_scenario, submission)
+    assert db.read(get_submission_remarks, works_scenario.one, **scope)[0][1].sent
     with pytest.raises(Conflict):
-        remark(scenario, submission, 1, "Something else")
+        remark(works_scenario, submission, 1, "Something else")
 
 
 @pytest.mark.variation
-def test_return_email_states_number_of_works_with_remarks(app, web_scenario):
-    client_with_new_seat(app, web_scenario.one)
+def test_return_email_states_number_of_works_with_remarks(shared_app, web_scenario):
+    client_with_new_seat(shared_app, web_scenario.one)
     submission = web_scenario.submit_works(web_scenario.one, MIST, ROCKET)
     for number in (1, 2):
         remark(web_scenario, submission, number)
@@ -294,7 +297,7 @@ def test_return_email_states_number_of_works_with_remarks(app, web_scenario):
     query = sa.text("SELECT context FROM message WHERE key LIKE :key")
     with db.get_database().read.connect() as connection:
         context = json.loads(connection.scalar(query, {"key": f"works/returned:{submission.id}:%"}))
-    with app.app_context():
+    with shared_app.app_context():
         _subject, text = render_email("works/returned", "en", context, mailer.get_mailer())
     assert "for correction.\n\n2 works in your list have review notes.\n\nPlease correct" in text
     _subject, text = render_email(
@@ -303,8 +306,11 @@ def test_return_email_states_number_of_works_with_remarks(app, web_scenario):
     assert "for correction.\n\n> A.\n\nPlease correct" in text
 
 
-def test_review_pages_support_remark_return_and_resubmission(app, web_scenario):
-    client, staff = client_with_new_seat(app, web_scenario.one), client_with_new_seat(app, web_scenario.staff)
+def test_review_pages_support_remark_return_and_resubmission(shared_app, web_scenario):
+    client, staff = (
+        client_with_new_seat(shared_app, web_scenario.one),
+        client_with_new_seat(shared_app, web_scenario.staff),
+    )
     home = f"/campaigns/{web_scenario.campaign_id}/works"
     review = f"{home}/members/{web_scenario.one.member_id}"
     submission = web_scenario.submit_works(
@@ -339,7 +345,7 @@ def test_review_pages_support_remark_return_and_resubmission(app, web_scenario):
     )
     assert "Copyright notice" in text_of(page(staff.get(f"{review}/submissions/{second.id}/works/2").text))
     assert client.get(f"{home}/rows/2/all").status_code == 200
-    assert client_with_new_seat(app, web_scenario.other).get(work).status_code == 404
+    assert client_with_new_seat(shared_app, web_scenario.other).get(work).status_code == 404
 
 
 # --- what has changed -----------------------------------------------------------------------------
@@ -384,38 +390,47 @@ def test_applying_diff_transforms_old_list_into_new_list(before, after):
     assert sorted(map(repr, patched)) == sorted(map(repr, after))
 
 
-def test_list_changes_are_visible_only_to_those_who_may_read_the_list(scenario):
-    scope = scenario.scope(scenario.one)
-    scenario.fill(scenario.one, MIST, ROCKET)
-    assert db.read(changes.get_list_changes, scenario.one, **scope) is None
-    first = scenario.submit(scenario.one)
-    return_submission(scenario, first, "The year?")
-    scenario.fill(scenario.one, MIST, SALT)
-    summary = db.read(changes.get_list_changes, scenario.one, **scope)
+def test_list_changes_are_visible_only_to_those_who_may_read_the_list(works_scenario):
+    scope = works_scenario.scope(works_scenario.one)
+    works_scenario.fill(works_scenario.one, MIST, ROCKET)
+    assert db.read(changes.get_list_changes, works_scenario.one, **scope) is None
+    first = works_scenario.submit(works_scenario.one)
+    return_submission(works_scenario, first, "The year?")
+    works_scenario.fill(works_scenario.one, MIST, SALT)
+    summary = db.read(changes.get_list_changes, works_scenario.one, **scope)
     assert (summary.since, summary.added, summary.changed, summary.removed_count) == (1, 1, 0, 1)
-    for actor in (scenario.staff, scenario.other, scenario.stranger):  # drafts are private to the member
+    for actor in (
+        works_scenario.staff,
+        works_scenario.other,
+        works_scenario.stranger,
+    ):  # drafts are private to the member
         with pytest.raises(NotFound):
             db.read(changes.get_list_changes, actor, **scope)
-    second = scenario.submit(scenario.one)
-    assert db.read(changes.get_list_changes, scenario.staff, **scope, submission_id=second.id) == summary
-    assert db.read(changes.get_list_changes, scenario.staff, **scope, submission_id=first.id) is None
+    second = works_scenario.submit(works_scenario.one)
+    assert (
+        db.read(changes.get_list_changes, works_scenario.staff, **scope, submission_id=second.id) == summary
+    )
+    assert db.read(changes.get_list_changes, works_scenario.staff, **scope, submission_id=first.id) is None
     with pytest.raises(NotFound):
-        db.read(changes.get_list_changes, scenario.other, **scope, submission_id=second.id)
+        db.read(changes.get_list_changes, works_scenario.other, **scope, submission_id=second.id)
 
 
 @pytest.mark.integration
-def test_long_lists_are_compared_by_the_worker(app, web_scenario):
+def test_long_lists_are_compared_by_the_worker(shared_app, web_scenario):
     rows = [WorkRow(f"Work {number}", kind=WorkKind.tv, published="2001") for number in range(2_001)]
     first = web_scenario.submit_works(web_scenario.one, *rows)
     return_submission(web_scenario, first, "The first?")
     web_scenario.fill(web_scenario.one, replace(rows[0], published="2002"), *rows[1:])
-    client, home = client_with_new_seat(app, web_scenario.one), f"/campaigns/{web_scenario.campaign_id}/works"
+    client, home = (
+        client_with_new_seat(shared_app, web_scenario.one),
+        f"/campaigns/{web_scenario.campaign_id}/works",
+    )
     for path in ("submit", "changes.csv"):
         assert "This list is long" in text_of(page(client.get(f"{home}/{path}").text))
     assert "sha256:" not in client.get(f"{home}/submit").text  # computing the digest would take seconds
     response = submit(client, f"{home}/changes.csv", on=f"{home}/submit")
     assert response.status_code == 303
-    app.extensions["rensho-worker"]().drain(datetime.now(UTC))
+    shared_app.extensions["rensho-worker"]().drain(datetime.now(UTC))
     task_url = response.headers["Location"]
     file = client.get(f"{task_url}/file")
     lines = list(csv.reader(io.StringIO(file.data.decode("utf-8-sig"))))
@@ -439,14 +454,14 @@ def test_diff_of_2000_changed_works_takes_linear_comparisons(monkeypatch):
 
 
 @pytest.mark.variation
-def test_returned_list_cannot_cite_another_companys_withheld_work(scenario):
-    scenario.submit_works(
-        scenario.other, WorkRow("The Lantern Keeper of Orrow Bay", consent=WorkListing.withheld)
+def test_returned_list_cannot_cite_another_companys_withheld_work(works_scenario):
+    works_scenario.submit_works(
+        works_scenario.other, WorkRow("The Lantern Keeper of Orrow Bay", consent=WorkListing.withheld)
     )
-    submission = scenario.submit_works(scenario.one, WorkRow("Salt"))
+    submission = works_scenario.submit_works(works_scenario.one, WorkRow("Salt"))
     text = "Compare “The Lantern Keeper of Orrow Bay”."
     with pytest.raises(ValidationError):
-        return_submission(scenario, submission, text)
-    remark(scenario, submission, 1, text)
+        return_submission(works_scenario, submission, text)
+    remark(works_scenario, submission, 1, text)
     with pytest.raises(ValidationError):
-        return_submission(scenario, submission, "See the remark.")
+        return_submission(works_scenario, submission, "See the remark.")

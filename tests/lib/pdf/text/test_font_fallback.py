@@ -17,7 +17,7 @@ from portal.lib.pdf.text.characters import (
     split_clusters,
 )
 from portal.lib.pdf.text.font_fallback import get_font_family, require_renderable, total_width
-from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.pdf.poppler import extract_pdf_text
 
 METADATA = PdfMetadata("Test", "Fictional", "en", datetime(2026, 11, 21, tzinfo=UTC))
 DIFFICULT_TEXTS = ["株式会社", "髙橋", "山﨑", "𠮷田", "Café é", "葛󠄀城", "辻󠄀", "ⅷ㈱ ㍿№ ㎡", "こんにちは〜ー", "ﾊﾝｶｸ", "Ўkraina Ж", "Đặng", "Ωmega ő ș"]  # fmt: skip

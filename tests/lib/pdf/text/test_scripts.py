@@ -18,7 +18,7 @@ from portal.lib.pdf.text.font_files import load_face
 from portal.lib.pdf.text.font_subsets import DocumentFonts
 from portal.lib.pdf.text.line_breaks import break_lines
 from portal.lib.pdf.text.typesetter import Typesetter, get_typesetter, use_typesetter
-from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.pdf.poppler import extract_pdf_text
 
 STYLES = ("serif", "serif-bold", "serif-italic", "sans")
 WALES = "🏴\U000e0067\U000e0062\U000e0077\U000e006c\U000e0073\U000e007f"

@@ -1,0 +1,67 @@
+"""The application with the demo's data, and the users to request its pages as."""
+
+from dataclasses import dataclass, field
+from hashlib import sha256
+
+import sqlalchemy as sa
+from flask import Flask
+
+from portal import db
+from portal.db import Base
+from portal.notifications import mailer
+from tests.support.crawl import CrawlResult
+from tests.support.html_checks import ValidatingClient
+from tests.support.sessions import start_test_session
+
+
+@dataclass(frozen=True)
+class Installation:
+    """An application with its database and mailer."""
+
+    app: Flask
+    database: db.Database
+    mailer: mailer.Mailer
+    crawls: dict[str, CrawlResult] = field(default_factory=dict)
+    """Cached crawl results, by persona name."""
+
+
+@dataclass(frozen=True)
+class Persona:
+    """A user to request pages as: a seat, or anonymous."""
+
+    name: str
+    person_id: str | None = None
+    seat_id: str | None = None
+    member_id: str | None = None
+
+
+def sign_in(app: Flask, persona: Persona) -> ValidatingClient:
+    """Return a test client signed in as *persona*."""
+    client: ValidatingClient = app.test_client()
+    if persona.person_id is not None:
+        session = start_test_session(persona.person_id, persona.seat_id)
+        with client.session_transaction() as cookie:
+            cookie["_user_id"] = session.token
+            cookie["_fresh"] = True
+    return client
+
+
+COLUMNS_CHANGED_BY_GET = {"session": {"last_seen_at"}}
+TABLES_CHANGED_BY_GET = {"throttle", "letter_editor"}
+
+
+def digests(installation: Installation) -> dict[str, str]:
+    """Return a digest of each table's rows, excluding what a GET may change (invariant 9)."""
+    result = {}
+    with installation.database.read.connect() as connection:
+        for table in Base.metadata.sorted_tables:
+            if table.name in TABLES_CHANGED_BY_GET:
+                continue
+            columns = [
+                column
+                for column in table.columns
+                if column.name not in COLUMNS_CHANGED_BY_GET.get(table.name, ())
+            ]
+            rows = sorted(repr(tuple(row)) for row in connection.execute(sa.select(*columns)))
+            result[table.name] = sha256("\n".join(rows).encode()).hexdigest()
+    return result

@@ -1,0 +1,108 @@
+"""The application on the test's database, and clients that are signed in to it."""
+
+import re
+import shutil
+from datetime import UTC, datetime
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+import sqlalchemy as sa
+from flask import Flask
+
+from portal import db
+from portal.app import create_app
+from portal.config.settings import Settings
+from portal.core.actor import Actor, system_actor
+from portal.core.ids import new_id
+from portal.members.authority_rules import AuthorityKind
+from portal.members.models import AuthorityState
+from tests.support.databases import stamp_revision
+from tests.support.html_checks import ValidatingClient
+from tests.support.installations import SECRET, get_shared_keys
+from tests.support.rows import insert
+from tests.support.sessions import bypass_step_up, client_for
+from tests.support.tiers import get_marker_options
+
+
+def create_app_on(database: db.Database, settings: Settings) -> Flask:
+    """Create the application on *database*, instead of letting it open connections of its own."""
+    with patch.object(db, "Database", return_value=database):
+        return create_app(settings)
+
+
+def create_test_app(folder: Path, *, step_up: bool = False, migrated: bool = False, **settings) -> Flask:
+    """Create the application on the current database, with *folder* as its data folder.
+
+    Unless *step_up* is set, every action counts as confirmed. If *migrated* is set, the database reports the
+    newest revision, which commands and health checks require.
+    """
+    database = db.get_database()
+    if migrated:
+        stamp_revision(database)
+    if not (folder / "keys").exists():
+        shutil.copytree(get_shared_keys(), folder / "keys")
+    app = create_app_on(
+        database, Settings(data_dir=folder, database_url=database.url, secret_key=SECRET, **settings)
+    )
+    app.testing, app.test_client_class = True, ValidatingClient
+    if not step_up:
+        bypass_step_up(app)
+    return app
+
+
+@pytest.fixture
+def app(request: pytest.FixtureRequest, tmp_path: Path, database: db.Database) -> Flask:
+    """Return the application. ``@pytest.mark.app(…)`` passes options to `create_test_app`."""
+    return create_test_app(tmp_path, **get_marker_options(request, "app"))
+
+
+def client_with_new_seat(app: Flask, actor: Actor) -> ValidatingClient:
+    """Create a seat with the roles of *actor* for its existing user, and return a signed-in client."""
+    seat_id = new_id()
+    roles = sorted(role.value for role in actor.roles)
+    now = datetime.now(UTC)
+    name_query = sa.text("SELECT name FROM person WHERE id = :id")
+
+    def insert_seat(session, _actor):
+        insert(
+            session,
+            "seat",
+            id=seat_id,
+            person_id=actor.person_id,
+            member_id=actor.member_id,
+            roles=roles,
+            title={},
+        )
+        insert(
+            session,
+            "authority",
+            seat_id=seat_id,
+            kind=AuthorityKind.stated,
+            state=AuthorityState.verified,
+            vouched=True,
+            basis="Director",
+            verified_at=now,
+            verified_name=session.scalar(name_query, {"id": actor.person_id}),
+        )
+
+    db.run(insert_seat, actor)
+    client: ValidatingClient = client_for(app, actor.person_id, seat_id)
+    return client
+
+
+def client_of(app: Flask, actor: Actor) -> ValidatingClient:
+    """Return a client signed in as the user of *actor*, in their existing seat."""
+    system = system_actor(datetime.now(UTC))
+    query = sa.text("SELECT id FROM seat WHERE person_id = :person AND ended_at IS NULL")
+    seat_id = db.read(lambda session, _actor: session.scalar(query, {"person": actor.person_id}), system)
+    client: ValidatingClient = client_for(app, actor.person_id, seat_id)
+    return client
+
+
+def submit(client: ValidatingClient, address: str, *, on: str | None = None, **fields):
+    """POST *fields* to *address* with the CSRF token from the page *on* (default: the same URL)."""
+    html = client.get(on or address).text
+    token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', html)
+    assert token is not None, f"no form on {on or address}"
+    return client.post(address, data={"csrf_token": token.group(1), **fields})

@@ -1,0 +1,135 @@
+"""The rows of a sealed letter in a campaign that two members joined and one declined."""
+
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from portal import db
+from portal.core.actor import Actor, StepUpProof
+from portal.core.digest import digest_bytes
+from portal.core.ids import new_id
+from portal.core.permissions import Role
+from tests.support.actors import make_actor
+from tests.support.rows import insert
+
+AT = datetime(2026, 12, 1, 9, tzinfo=UTC)
+ALL_STAFF = (Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator)
+SEALED = {"addressee": b"%PDF for the addressee", "public": b"%PDF for the public"}
+PROJECTION = {
+    "reference": "ABC-2026-0001",
+    "layout": 3,
+    "date": "2026-12-01",
+    "rehearsal": False,
+    "log": {"origin": "log.creators.example", "vkey": "log.creators.example+2f3a91c4+AQID"},
+    "languages": ["en", "ja"],
+    "association": {"names": {"en": "Fictional Creators Association", "ja": "架空創作者協会"}},
+    "addressee": {"names": {"en": "Prompt Pictures Inc."}},
+    "subject": {"en": "Your video model", "ja": "動画生成モデルについて"},
+    "order": {"sentence": {"en": "In the order of the reading.", "ja": "五十音順。"}},
+    "signatories": {
+        "total": 36,
+        "named": [{"position": 1, "names": {"ja": "株式会社髙橋映像", "en": "Takahashi Eizo Inc."}}],
+    },
+    "sections": {
+        language: [
+            {
+                "id": "demands",
+                "heading": "",
+                "blocks": [
+                    {"id": "d1", "kind": "demand", "number": 1, "text": stop, "deadline": "2026-12-18"},
+                    {"id": "d2", "kind": "demand", "number": 2, "text": explain, "deadline": None},
+                ],
+            }
+        ]
+        for language, stop, explain in (
+            ("en", "Stop.", "Explain."),
+            ("ja", "停止すること。", "説明すること。"),
+        )
+    },
+}
+
+
+@dataclass(frozen=True)
+class CorrespondenceFixture:
+    """The IDs of the fixture's rows, and its actors."""
+
+    campaign_id: str
+    issue_id: str
+    reserved_id: str
+    staff: Actor
+    one: Actor
+    other: Actor
+    declined: Actor
+    stranger: Actor
+
+    def later(self, actor: Actor, **delta: float) -> Actor:
+        """Return *actor* with its time advanced by *delta* and a fresh step-up proof."""
+        from dataclasses import replace
+
+        at = actor.at + timedelta(**delta)
+        return replace(actor, at=at, proof=StepUpProof(None, "", at))
+
+
+@pytest.fixture
+def correspondence_rows(database: db.Database) -> CorrespondenceFixture:
+    return create_correspondence_fixture()
+
+
+def create_correspondence_fixture() -> CorrespondenceFixture:
+    member_ids = [new_id() for _ in range(4)]
+    actors = [
+        make_actor(Role.signatory, Role.contributor, member_id=member_id, at=AT) for member_id in member_ids
+    ]
+    fixture = CorrespondenceFixture(new_id(), new_id(), new_id(), make_actor(*ALL_STAFF, at=AT), *actors)
+
+    def insert_rows(session, _actor) -> None:
+        for actor in (fixture.staff, *actors):
+            insert(session, "person", id=actor.person_id)
+        insert(
+            session,
+            "campaign",
+            id=fixture.campaign_id,
+            title={"en": "Case"},
+            addressee={"names": {"en": "X"}},
+        )
+        for number, member in enumerate(member_ids):
+            insert(session, "member", id=member)
+            if number < 3:
+                state = "declined" if number == 2 else "joined"
+                insert(
+                    session, "participation", campaign_id=fixture.campaign_id, member_id=member, state=state
+                )
+        for number, (issue_id, state, reference) in enumerate(
+            (
+                (fixture.issue_id, "sealed", "ABC-2026-0001"),
+                (fixture.reserved_id, "reserved", "ABC-2026-0002"),
+            )
+        ):
+            round_id, letter_id = new_id(), new_id()
+            insert(session, "letter", id=letter_id, campaign_id=fixture.campaign_id, number=number)
+            insert(session, "round", id=round_id)
+            for member in member_ids[:2]:
+                insert(session, "roll_entry", round_id=round_id, member_id=member)
+            insert(
+                session,
+                "letter_issue",
+                id=issue_id,
+                campaign_id=fixture.campaign_id,
+                letter_id=letter_id,
+                round_id=round_id,
+                state=state,
+                reference=reference,
+            )
+        for edition in ("addressee", "public"):
+            insert(
+                session,
+                "letter_edition",
+                issue_id=fixture.issue_id,
+                edition=edition,
+                projection={**PROJECTION, "edition": edition},
+                file_digest=digest_bytes(SEALED[edition]),
+            )
+
+    db.run(insert_rows, fixture.staff)
+    return fixture

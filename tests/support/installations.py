@@ -1,0 +1,47 @@
+"""Test installations with their own directory. The keys are generated once per test run."""
+
+import shutil
+import tempfile
+from functools import lru_cache
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from portal.config.settings import Settings
+from portal.letters.installation import Installation, open_installation
+from portal.notifications import delivery, mailer
+
+SECRET = "s" * 40
+
+
+@lru_cache(maxsize=1)
+def get_shared_keys() -> Path:
+    """Return a directory with a log key and a seal, generated once per test run."""
+    folder = Path(tempfile.mkdtemp(prefix="rensho-keys-"))
+    open_installation(_build_settings(folder))
+    return folder / "keys"
+
+
+def _build_settings(folder: Path, **changes: Any) -> Settings:
+    return Settings(
+        data_dir=folder,
+        database_url="sqlite://",
+        secret_key=SECRET,
+        base_url="https://portal.association.example",
+        **changes,
+    )
+
+
+def open_test_installation(folder: Path, **changes: Any) -> Installation:
+    """Open an installation with a copy of the shared keys and no files. *changes* override settings."""
+    shutil.copytree(get_shared_keys(), folder / "keys")
+    return open_installation(_build_settings(folder, **changes))
+
+
+@pytest.fixture
+def installation(tmp_path) -> Installation:
+    """Return an installation without an application, and send email to its outbox."""
+    opened = open_test_installation(tmp_path / "installation")
+    mailer.configure_mailer(delivery.create_mailer(opened.settings))
+    return opened

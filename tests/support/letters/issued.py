@@ -1,0 +1,78 @@
+"""An issued letter whose signers have personal links."""
+
+from dataclasses import dataclass
+from datetime import timedelta
+
+from flask import Flask
+
+from portal import db
+from portal.audit import log
+from portal.letters import supplements
+from portal.letters.dto import IssueView
+from portal.letters.issuance import service as issuance
+from portal.signoffs.rounds.closing import close_round
+from tests.support.scenario import CONSENTS, SignoffScenario
+from tests.support.signoffs.requests import open_vote, send_request
+
+SILENT = "silent@company.example"
+
+
+@dataclass
+class Issued:
+    """A letter that members 0 and 1 signed. ``EMAIL`` was asked for member 0, and ``SILENT`` for member 2."""
+
+    app: Flask
+    scenario: SignoffScenario
+    issue: IssueView
+    token: str
+    silent_token: str
+
+    def run(self, function, **arguments):
+        return db.run(function, self.scenario.staff, issue_id=self.issue.id, **arguments)
+
+    def open_link(self, token, client=None):
+        """Return the text of the link's page in English, by default in a new browser."""
+        client = client or self.app.test_client()
+        with client.session_transaction() as cookie:
+            cookie["language"] = "en"
+        return client.get(f"/sign/{token}", follow_redirects=True).text
+
+    def send_supplement(self):
+        scenario = self.scenario
+        scenario.letter_id = self.run(supplements.start_supplement)
+        scenario.open("1", deadline=scenario.staff.at + timedelta(days=3), requests=False)
+        return send_request(scenario, SILENT, 2)
+
+
+def issue_letter(app, scenario, **later):
+    open_vote(scenario)
+    return issue_open_vote(app, scenario, **later)
+
+
+def issue_open_vote(app, scenario, **later):
+    """Sign as members 0 and 1, then issue the letter after the `timedelta` that *later* specifies."""
+    tokens = send_request(scenario), send_request(scenario, SILENT, 2)
+    for member in (0, 1):
+        scenario.sign(member, consents={**CONSENTS, "naming": "public", "listing": "withheld"})
+    scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
+    scenario.countersign()
+    staff, installation = (
+        scenario.at(scenario.staff, scenario.staff.at + timedelta(**later)),
+        app.extensions["rensho-installation"],
+    )
+    issue = db.run(
+        issuance.reserve_issue,
+        staff,
+        letter_id=scenario.letter_id,
+        installation=installation,
+        accept_overdue=True,
+        accept_empty_annex=True,
+    )
+    issuance.seal_issue(staff, issue_id=issue.id, installation=installation)
+    db.run(log.sign_checkpoint, staff, key=installation.log_key)
+    return Issued(app, scenario, issue, *tokens)
+
+
+def is_accessible(client, path):
+    response = client.get(path, follow_redirects=True)
+    return response.status_code == 200 and response.request.path != "/sign-in"

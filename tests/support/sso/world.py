@@ -1,0 +1,223 @@
+"""A single sign-on test scenario: two companies, their users, a provider and a simulated browser."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime, timedelta
+from hashlib import sha256
+from typing import Any
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.core.actor import Actor, StepUpProof, system_actor
+from portal.core.ids import new_id
+from portal.core.permissions import Role
+from portal.identity.people.service import create_person
+from portal.identity.sso import discovery, providers
+from portal.identity.sso.login import (
+    AuthorizationResponse,
+    complete_sso_flow,
+    start_sso_link,
+    start_sso_sign_in,
+)
+from portal.identity.sso.providers import SsoConfig
+from portal.lib.http_client import EgressPolicy
+from portal.members.invitations.answers import SsoRegistryAdapter
+from tests.support.rows import insert
+from tests.support.sso.mock_provider import (
+    CLIENT,
+    SECRET,
+    SUBJECT,
+    MockProvider,
+    ProviderFaults,
+    run_mock_provider,
+)
+
+TOKEN = "t0ken" * 8 + "xyz"  # In the format of real link tokens.
+BROWSER = "b" * 43
+EGRESS_POLICY = EgressPolicy(loopback=True)
+
+
+def make_anonymous_actor(at: datetime | None = None, **changes: Any) -> Actor:
+    """Return an anonymous actor."""
+    actor = replace(
+        system_actor(at or datetime.now(UTC)), roles=frozenset(), address="192.0.2.7", user_agent="test"
+    )
+    return replace(actor, **changes)
+
+
+def count_sign_in_rows() -> dict[str, int]:
+    """Return the row counts of the tables that a sign-in writes to."""
+    names = ("session", "oidc_identity", "person", "seat", "message")
+    with db.get_database().read.connect() as connection:
+        totals = {table: connection.scalar(sa.text(f"SELECT count(*) FROM {table}")) for table in names}
+        totals["accepted"] = connection.scalar(
+            sa.text("SELECT count(*) FROM invitation WHERE state = 'accepted'")
+        )
+    return totals
+
+
+@dataclass
+class SsoWorld:
+    """The portal's state, with one provider for Mizuki. ``mina`` is linked to it and ``aya`` is not."""
+
+    server: MockProvider
+    setup: SsoConfig
+    member: str = ""
+    other: str = ""
+    mina: str = ""
+    aya: str = ""
+    provider: str = ""
+    before: dict[str, int] = field(default_factory=dict)
+
+    def fill(self) -> SsoWorld:
+        """Create the members, the users, the provider and Mina's link to it."""
+        discovery._cache.clear()
+        self.server.faults = ProviderFaults()
+        db.run(self._fill, system_actor(datetime.now(UTC)))
+        self.provider = self.add_provider(self.member)
+        db.run(self._link, make_anonymous_actor(), person_id=self.mina)
+        self.before = count_sign_in_rows()
+        return self
+
+    def _fill(self, session, actor) -> None:
+        self.member = insert(
+            session, "member", id=new_id(), slug="mizuki", names={"en": "Mizuki Publishing Inc."}
+        )["id"]
+        self.other = insert(session, "member", id=new_id(), slug="hoshi", names={"en": "Hoshi Music Inc."})[
+            "id"
+        ]
+        self.mina = self.person(session, actor, "mina@mizuki.example", self.member)
+        self.aya = self.person(session, actor, "aya@mizuki.example", self.member)
+
+    @staticmethod
+    def person(session, actor, email: str, *members: str | None) -> str:
+        """Create a user with a viewer's seat at each of *members*, and return the user's ID."""
+        created = create_person(session, actor, email=email, name=email.partition("@")[0], language="en")
+        for member in members:
+            insert(session, "seat", id=new_id(), person_id=created.id, member_id=member, roles=["viewer"])
+        return created.id
+
+    def add_provider(self, member: str | None, issuer: str = "", **changes: Any) -> str:
+        """Add a provider as an administrator and return its ID."""
+        admin = make_anonymous_actor(
+            roles=frozenset({Role.administrator}), proof=StepUpProof(None, "", datetime.now(UTC))
+        )
+        defaults = {
+            "name": "Mizuki",
+            "issuer": issuer or self.server.issuer,
+            "client_id": CLIENT,
+            "secret": SECRET,
+            "domains": ["mizuki.example"],
+            "max_age": timedelta(hours=12),
+        }
+        return db.run(
+            providers.add_provider, admin, member_id=member, setup=self.setup, **{**defaults, **changes}
+        ).id
+
+    def _link(self, session, actor, *, person_id: str, subject: str = SUBJECT) -> None:
+        insert(
+            session,
+            "oidc_identity",
+            id=new_id(),
+            provider_id=self.provider,
+            issuer=self.server.issuer,
+            subject=subject,
+            person_id=person_id,
+        )
+
+    def invite(self, email: str = "mina2@mizuki.example", *, member: str | None = "", **changes: Any) -> str:
+        """Create an invitation and return its token hash."""
+        token_hash = sha256(TOKEN.encode()).hexdigest()
+
+        def insert_invitation(session, actor):
+            insert(
+                session,
+                "invitation",
+                id=new_id(),
+                member_id=self.member if member == "" else member,
+                email=email,
+                email_key=email,
+                name="",
+                roles=["viewer"],
+                token_hash=token_hash,
+                by_staff=True,
+                language="en",
+                **{"state": "pending", "expires_at": actor.at + timedelta(days=1), **changes},
+            )
+
+        db.run(insert_invitation, make_anonymous_actor())
+        self.before = count_sign_in_rows()
+        return token_hash
+
+    def update(self, statement: str, **values: Any) -> None:
+        db.run(lambda session, _actor: session.execute(sa.text(statement), values), make_anonymous_actor())
+
+    # --- Browser simulation ---
+
+    def begin(
+        self, *, provider: str = "", browser: str = BROWSER, actor: Actor | None = None, **more: Any
+    ) -> str:
+        """Start a sign-in and return the provider's authorization URL."""
+        return start_sso_sign_in(
+            actor or make_anonymous_actor(),
+            provider_id=provider or self.provider,
+            browser=browser,
+            setup=self.setup,
+            **more,
+        )
+
+    def back(
+        self,
+        response: dict[str, Any],
+        *,
+        provider: str = "",
+        browser: str = BROWSER,
+        actor: Actor | None = None,
+    ):
+        """Complete the flow with the callback parameters in *response*."""
+        return complete_sso_flow(
+            actor or make_anonymous_actor(),
+            provider_id=provider or self.provider,
+            response=AuthorizationResponse(**response),
+            browser=browser,
+            setup=self.setup,
+            registry=SsoRegistryAdapter(),
+        )
+
+    def sign_in(self, **more: Any):
+        """Run a complete sign-in, from the redirect to the callback."""
+        return self.back(self.server.authorize(self.begin(**more)))
+
+    def signed_in(self, person_id: str, *, member: str | None = "") -> Actor:
+        """Return an actor for a signed-in user with a fresh step-up proof."""
+        now = datetime.now(UTC)
+        return make_anonymous_actor(
+            now,
+            person_id=person_id,
+            member_id=self.member if member == "" else member,
+            roles=frozenset({Role.viewer}),
+            proof=StepUpProof(None, "", now),
+        )
+
+    def link(self, person_id: str, **more: Any):
+        """Link a company account to a signed-in user."""
+        actor = self.signed_in(person_id)
+        provider = more.pop("provider", self.provider)
+        auth_url = start_sso_link(
+            actor, provider_id=provider, browser=BROWSER, setup=self.setup, registry=SsoRegistryAdapter()
+        )
+        return self.back(self.server.authorize(auth_url), actor=more.pop("actor", actor), provider=provider)
+
+
+@pytest.fixture(scope="module")
+def mock_provider() -> Iterator[MockProvider]:
+    with run_mock_provider() as provider:
+        yield provider
+
+
+@pytest.fixture
+def sso_config() -> SsoConfig:
+    """The portal's single sign-on configuration."""
+    return SsoConfig("http://localhost:8000", "k" * 40, EGRESS_POLICY)

@@ -1,0 +1,98 @@
+"""A test campaign with two participants, an invited member and an uninvited one, and helpers."""
+
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+
+import pytest
+
+from portal import db
+from portal.core.actor import Actor
+from portal.core.ids import new_id
+from portal.core.permissions import Role
+from portal.works.claims import derivation
+from portal.works.dto import ListView, SubmissionView
+from portal.works.fields.work import WorkKind, WorkRow
+from portal.works.lists.service import get_works_list, replace_rows
+from portal.works.submissions.service import submit_list
+from tests.support.actors import make_actor
+from tests.support.rows import insert
+
+AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
+MEMBER_ROLES = (Role.signatory, Role.manager, Role.contributor)
+MIST = WorkRow("霧の灯台守", title_en="Keeper of the Misty Light", kind=WorkKind.tv, published="2014-10")
+ROCKET = WorkRow("潮騒ロケット", kind=WorkKind.tv, published="2021")
+
+
+def with_urls(*rows: WorkRow) -> list[WorkRow]:
+    """Give each row a URL by its position, so that two lists share more than titles."""
+    return [replace(row, url=f"https://works.example/{number}") for number, row in enumerate(rows)]
+
+
+@dataclass(frozen=True)
+class WorksScenario:
+    """The actors of a works test.
+
+    ``one`` and ``other`` have joined, ``asked`` has not answered its invitation, and ``stranger`` was
+    never invited.
+    """
+
+    campaign_id: str
+    one: Actor
+    other: Actor
+    asked: Actor
+    stranger: Actor
+    staff: Actor
+
+    def scope(self, actor: Actor) -> dict[str, str]:
+        return {"campaign_id": self.campaign_id, "member_id": actor.member_id or ""}
+
+    def fill(self, actor: Actor, *rows: WorkRow, **kw) -> int:
+        """Replace the member's draft list with *rows*, or append them if ``add=True``."""
+        return db.run(replace_rows, actor, **self.scope(actor), rows=rows, **kw)
+
+    def submit(self, actor: Actor, consent="public", **kw) -> SubmissionView:
+        return db.run(submit_list, actor, **self.scope(actor), consent=consent, **kw)
+
+    def list(self, actor: Actor) -> ListView:
+        return db.read(get_works_list, actor, **self.scope(actor))
+
+    def submit_works(self, actor: Actor, *rows: WorkRow, **kw) -> SubmissionView:
+        self.fill(actor, *rows)
+        return self.submit(actor, **kw)
+
+
+def make_works_scenario() -> WorksScenario:
+    members = [new_id() for _ in range(4)]
+    actors = [make_actor(*MEMBER_ROLES, member_id=member_id, at=AT) for member_id in members]
+    scenario = WorksScenario(new_id(), *actors, make_actor(Role.case_manager, at=AT))
+
+    def insert_rows(session, _actor) -> None:
+        for actor in (*actors, scenario.staff):
+            insert(session, "person", id=actor.person_id)
+        insert(
+            session, "campaign", id=scenario.campaign_id, title={"en": "Case", "ja": "案件"}, addressee={"names": {"en": "X"}},
+            summary={}, order_rule="gojuon",
+        )  # fmt: skip
+        for member, state in zip(members, ("joined", "joined", "invited", None), strict=True):
+            insert(session, "member", id=member, names={"en": f"Member {member[-4:]}"})
+            if state:
+                insert(
+                    session, "participation", campaign_id=scenario.campaign_id, member_id=member, state=state
+                )
+
+    db.run(insert_rows, scenario.staff)
+    return scenario
+
+
+@pytest.fixture
+def all_public(monkeypatch):
+    """Treat every member as having signed publicly. `test_shared_works.py` has real signatures."""
+    choice = {"naming": "public", "listing": "public"}
+    monkeypatch.setattr(
+        derivation, "load_choices", lambda _session, _campaign, ids: dict.fromkeys(ids, choice)
+    )
+
+
+@pytest.fixture
+def works_scenario(database) -> WorksScenario:
+    return make_works_scenario()
