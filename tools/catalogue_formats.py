@@ -17,7 +17,7 @@ from pathlib import Path
 from xml.sax.saxutils import escape
 
 from portal.works.formats.spreadsheet import read_works_file
-from tests.works.workbooks import build_ods, build_xlsx, ods_sheet
+from tests.support.workbooks import build_ods, build_xlsx, ods_sheet
 from tools.datasets import TEST_DATA
 
 FORMATS = ("cp932", "shift_jis", "euc_jp", "xlsx", "ods")

@@ -18,7 +18,7 @@ from portal.members.registry.importer import plan_import, save_import_columns
 from tests.api import scenario
 from tests.bench.query_counter import count_queries
 from tests.support.actors import make_actor
-from tests.support.member_import import import_members
+from tests.support.table_imports import import_members
 
 DIFFERENCE = "/api/v1/registry/difference"
 IMPORT = "/api/v1/registry/import"

@@ -11,12 +11,12 @@ from portal.core.digest import digest_bytes
 from portal.members.models import Association
 from portal.web.installation import SETTINGS_KEY
 from tests.support.app import client_with_new_seat, submit
-from tests.support.correspondence.publication import publish
 from tests.support.correspondence.rows import (
     PROJECTION,
     SEALED,
     CorrespondenceFixture,
     create_correspondence_fixture,
+    publish,
 )
 
 pytestmark = pytest.mark.both_databases

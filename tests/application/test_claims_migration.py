@@ -5,7 +5,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.works.claim_rules import NOT_OURS, ClaimAnswer
-from tests.support.application.migrations import VERSIONS
+from tests.support.repository import VERSIONS
 from tests.support.rows import insert
 from tests.support.works.sample_lists import make_works_scenario
 

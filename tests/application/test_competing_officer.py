@@ -47,9 +47,9 @@ from portal.works.claims.service import list_work_claims
 from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.submissions.service import list_submission_history
 from tests.support.app import create_test_app
-from tests.support.application.file_content import read_content
 from tests.support.audit import inventory, readers
 from tests.support.audit.contents import read_emails
+from tests.support.pdf.poppler import read_content
 from tests.support.scenario import CONSENTS, build_scenario, start_of_minute
 from tests.support.scenarios.corrections import add_second_staff_user, confirm, propose
 from tests.support.scenarios.works_lists import submit

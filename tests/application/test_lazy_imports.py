@@ -9,7 +9,7 @@ from urllib.request import ProxyHandler, build_opener
 import pytest
 
 from portal.config.settings import ROOT
-from tests.support.cli.runner import build_environment
+from tests.support.cli import build_environment
 from tests.support.servers import running_portal
 from tests.support.tiers import PATIENCE
 

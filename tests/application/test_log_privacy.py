@@ -20,8 +20,8 @@ from portal.core.digest import canonical_json
 from portal.signoffs.receipts.verification import verify_logged
 from tests.application.demo_site import Installation, Persona, sign_in
 from tests.support.app import create_test_app
-from tests.support.application.public_log import served
 from tests.support.databases import use_sqlite_copy
+from tests.support.log import served
 from tests.support.rows import insert
 
 pytestmark = pytest.mark.integration

@@ -17,8 +17,7 @@ from tests.application.marked_catalogue import (
     mark_translations,
     outside_marks,
 )
-from tests.support.application.personas import CRAWL_PERSONAS, select_personas
-from tests.support.crawl import crawl, list_parameterless_urls
+from tests.support.crawl import CRAWL_PERSONAS, crawl, list_parameterless_urls, select_personas
 from tests.support.html_checks import page
 
 pytestmark = pytest.mark.integration

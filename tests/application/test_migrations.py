@@ -10,7 +10,7 @@ from alembic.autogenerate import compare_metadata
 from alembic.runtime.migration import MigrationContext
 
 from portal import db
-from tests.support.application.migrations import VERSIONS
+from tests.support.repository import VERSIONS
 
 
 def test_migrations_are_numbered_without_gaps():

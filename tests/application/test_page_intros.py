@@ -13,8 +13,7 @@ from portal.core.i18n.messages import get_localized_text, msg
 from portal.members.registry.service import find_association
 from portal.members.seats.service import load_seat
 from tests.application.demo_site import Persona, sign_in
-from tests.support.application.personas import CRAWL_PERSONAS
-from tests.support.crawl import CrawlResult, crawl, list_parameterless_urls
+from tests.support.crawl import CRAWL_PERSONAS, CrawlResult, crawl, list_parameterless_urls
 
 MAX_INTRO_LENGTH = 280
 SENTENCE_ENDINGS = tuple(".?!。？！")

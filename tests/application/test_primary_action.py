@@ -3,8 +3,7 @@
 import pytest
 from flask import Flask
 
-from tests.support.application.personas import CRAWL_PERSONAS
-from tests.support.application.primary_actions import list_primary_actions
+from tests.support.crawl import CRAWL_PERSONAS, list_primary_actions
 
 EXCEPTIONS = {
     "drafting.passage": "each open proposal has its own decision, beside the comment form",

@@ -11,8 +11,7 @@ from portal.core.permissions import POLICY, Permission
 from portal.db import Base
 from portal.web.access import PUBLIC, get_endpoint_access
 from tests.application.demo_site import Installation, sign_in
-from tests.support.application.personas import CRAWL_PERSONAS, select_personas
-from tests.support.crawl import list_parameterless_urls
+from tests.support.crawl import CRAWL_PERSONAS, list_parameterless_urls, select_personas
 
 pytestmark = pytest.mark.integration
 

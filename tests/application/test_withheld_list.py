@@ -19,9 +19,9 @@ from portal.signoffs.models import Visibility
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import WorkKind, WorkRow
 from tests.support.app import create_test_app
-from tests.support.application.file_content import read_content
 from tests.support.audit import inventory, readers
 from tests.support.audit.contents import read_emails
+from tests.support.pdf.poppler import read_content
 from tests.support.scenario import CONSENTS, build_scenario, start_of_minute
 from tests.support.scenarios.works_lists import submit
 from tests.support.sessions import client_for

@@ -9,7 +9,7 @@ import sqlalchemy as sa
 from portal import db
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import CoOwner, WorkRow
-from tests.support.application.migrations import VERSIONS
+from tests.support.repository import VERSIONS
 from tests.support.rows import insert
 from tests.support.works.sample_lists import make_works_scenario
 

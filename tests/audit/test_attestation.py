@@ -12,7 +12,7 @@ from portal.audit.witness import Cosigner
 from portal.core.actor import system_actor
 from portal.core.errors import NotFound
 from tests.audit.witness import FakeWitness
-from tests.support.log.writing import write
+from tests.support.log import write
 
 MORNING = datetime(2026, 12, 1, 3, tzinfo=UTC)
 ACTOR = system_actor(MORNING)

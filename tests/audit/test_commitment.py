@@ -17,7 +17,7 @@ from portal.core.actor import system_actor
 from portal.core.errors import Forbidden
 from portal.core.permissions import Role
 from tests.support.actors import make_actor
-from tests.support.log.entries import forge
+from tests.support.log import forge
 
 AT = datetime(2026, 11, 21, 3, 4, 5, 678901, UTC)
 KIND = "members:invitation:declined"

@@ -6,7 +6,7 @@ from portal import db
 from portal.audit import log
 from portal.audit.keys import load_or_make_signer
 from tests.support.actors import make_actor
-from tests.support.log.writing import write
+from tests.support.log import write
 
 pytestmark = pytest.mark.variation
 

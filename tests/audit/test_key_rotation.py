@@ -6,7 +6,7 @@ from portal import db
 from portal.audit import keys, log, merkle
 from portal.audit.keys import PREVIOUS_SEED_FILE, load_or_make_signer, rotate_log_key
 from portal.audit.signed_note import NoteError, TlogProof, verify_checkpoint
-from tests.support.log.entries import ACTOR, add, check, proof, sign
+from tests.support.log import ACTOR, add, check, proof, sign
 
 pytestmark = pytest.mark.both_databases
 

@@ -20,7 +20,7 @@ from portal.core.errors import Forbidden
 from portal.core.permissions import Role
 from tests.audit.tables import TABLES
 from tests.support.actors import make_actor
-from tests.support.log.entries import ACTOR, AT, add, check, forge, proof, sign
+from tests.support.log import ACTOR, AT, add, check, forge, proof, sign
 
 pytestmark = pytest.mark.both_databases
 

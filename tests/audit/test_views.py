@@ -17,7 +17,7 @@ from portal.core.actor import system_actor
 from portal.core.errors import NotFound
 from portal.web import responses
 from tests.support.actors import make_actor
-from tests.support.log.writing import write
+from tests.support.log import write
 
 ENTRIES = 600
 

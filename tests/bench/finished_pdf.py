@@ -22,7 +22,8 @@ from tests.bench.issuer import Issuer, open_issuer
 from tests.bench.measurement import Attempts, Goal, Row, time_call
 from tests.bench.release import compile_sources
 from tests.faults.coalition import acting
-from tests.support.scenarios.link_signer import EMAIL, Signer
+from tests.support.scenarios.link_signer import Signer
+from tests.support.signoffs.requests import EMAIL
 
 WORDS = "our members ask the ministry to review harbour fees and publish its evidence before any increase"
 PARAGRAPHS_PER_PAGE = 6

@@ -14,7 +14,7 @@ from tests.bench.release import compile_sources
 from tests.faults.coalition import build_coalition, open_portal
 from tests.faults.signing import use_standard_assurance
 from tests.faults.workload import mail_server
-from tests.support.cli.runner import build_environment
+from tests.support.cli import build_environment
 from tests.support.servers import running_portal
 
 

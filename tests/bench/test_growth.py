@@ -17,9 +17,11 @@ from tests.bench.association import PAGES, Size, count_page_queries, open_instal
 from tests.bench.link_load import _send_letter, read_defaults
 from tests.bench.query_counter import QueryCounts, count_queries
 from tests.faults.coalition import acting, build_coalition
+from tests.support.actors import anonymous_actor
 from tests.support.html_checks import hidden_fields
+from tests.support.queued_mail import read_secret
 from tests.support.sessions import restore_step_up
-from tests.support.signoffs.requests import anonymous_actor, latest_token, read_secret
+from tests.support.signoffs.requests import latest_token
 
 FEW, MANY = Size(52, 700), Size(80, 1_000)
 """Both fill a page of fifty members, and one of fifty works."""

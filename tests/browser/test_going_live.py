@@ -9,7 +9,8 @@ from playwright.sync_api import Browser, Page
 
 from portal.identity.mfa import totp
 from tests.browser import pages
-from tests.support.ops.fakes import PASSPHRASE, make_certificate_file, running_mail_server
+from tests.support.notifications.relay import running_mail_server
+from tests.support.ops.seals import PASSPHRASE, make_certificate_file
 from tests.support.servers import running_portal
 
 pytestmark = pytest.mark.browser

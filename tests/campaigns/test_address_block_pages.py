@@ -6,10 +6,9 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.letter.address_blocks import list_block_lines
-from tests.support.address_blocks import ADDRESSEE, BLOCKS
 from tests.support.app import client_of
+from tests.support.campaigns import ADDRESSEE, BLOCKS, change_recipient
 from tests.support.scenario import build_scenario
-from tests.support.scenarios.corrections import change_recipient
 
 
 @pytest.fixture

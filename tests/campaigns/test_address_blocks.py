@@ -14,7 +14,7 @@ from portal.campaigns.recipients import (
 from portal.core.letter.address_blocks import get_block, list_block_lines, list_copies
 from portal.drafting.sent_drafts import omit_addresses
 from portal.signoffs.emails import list_recipients
-from tests.support.address_blocks import ADDRESSEE, BLOCKS, FIELDS, with_block
+from tests.support.campaigns import ADDRESSEE, BLOCKS, FIELDS, with_block
 
 
 def test_blocks_are_normalized_but_keep_ideographic_spaces():

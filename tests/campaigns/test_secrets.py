@@ -16,9 +16,10 @@ from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.works.lists.service import delete_row, get_works_list, reopen_list
 from tests.support.app import create_test_app
 from tests.support.disclosure import HIDDEN, Campaign
+from tests.support.installations import MemoryFileStore
 from tests.support.scenario import CONSENTS
-from tests.support.scenarios.offline_answers import MemoryFileStore, add_user, confirm, record_answer
-from tests.support.scenarios.renames import rename_company
+from tests.support.scenarios.offline_answers import add_user, confirm, record_answer
+from tests.support.signoffs.rounds import rename_company
 
 NAME, TITLE = "Company 1, Inc.", "Starfall Odyssey"
 TEXT = f"{NAME} owns “{TITLE}”, and Company 2, Inc. does not."

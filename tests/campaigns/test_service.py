@@ -18,7 +18,7 @@ from portal.campaigns.participation import (
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from tests.support.campaigns.actors import Actors, create_actors
+from tests.support.campaigns import Actors, create_actors
 
 CAMPAIGN_FIELDS = {
     "title": {"en": "Fable Video 2", "ja": "動画生成モデル"},

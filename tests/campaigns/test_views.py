@@ -3,8 +3,8 @@
 import pytest
 
 from tests.support.app import client_of, client_with_new_seat, submit
-from tests.support.association import create_association
-from tests.support.campaigns.actors import create_actors
+from tests.support.campaigns import create_actors
+from tests.support.factories import create_association
 from tests.support.html_checks import page, text_of
 
 

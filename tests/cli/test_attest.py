@@ -13,7 +13,7 @@ from tests.letters.authorities import FakeAuthorities
 from tests.support.actors import make_actor
 from tests.support.app import create_test_app
 from tests.support.databases import use_sqlite_copy
-from tests.support.log.writing import write
+from tests.support.log import write
 
 
 @pytest.fixture

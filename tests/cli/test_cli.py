@@ -34,8 +34,7 @@ from portal.signoffs.rounds.closing import close_round
 from portal.worker import make_worker
 from tests.rehearsal.files import rehearse, verify_offline, write_inputs
 from tests.support.actors import make_actor
-from tests.support.cli.installation import use_installation
-from tests.support.cli.runner import run_command
+from tests.support.cli import run_command, use_installation
 from tests.support.issuing import issue_letter
 from tests.support.servers import ROOT, free_port, running_portal
 

@@ -15,7 +15,7 @@ from portal.__main__ import main
 from portal.config.environment import from_environment
 from portal.config.settings import ROOT
 from portal.core import paths
-from tests.support.cli.runner import build_environment, run_command
+from tests.support.cli import build_environment, run_command
 
 ASK_EVERY_COMMAND_FOR_HELP = """
 import json, sys

@@ -10,8 +10,7 @@ from portal.core.permissions import Role
 from portal.identity.people.service import create_person
 from portal.identity.sessions import load_session
 from portal.members.seats.service import add_seat
-from tests.support.cli.installation import use_installation
-from tests.support.cli.runner import run_command
+from tests.support.cli import run_command, use_installation
 from tests.support.sessions import start_test_session
 
 pytestmark = [pytest.mark.variation, pytest.mark.usefixtures("close_database")]

@@ -20,8 +20,8 @@ from portal.app import create_app
 from portal.audit.keys import load_or_make_signer
 from portal.audit.signed_note import sign_checkpoint
 from portal.config.environment import from_environment
-from tests.support.cli.runner import build_environment, run_command
-from tests.support.deploy.containerfile import read_instructions
+from tests.support.cli import build_environment, run_command
+from tests.support.repository import read_instructions
 from tests.support.servers import free_port, running_portal, running_server
 from tests.support.tiers import PATIENCE
 

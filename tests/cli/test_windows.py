@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from portal.config.settings import ROOT
-from tests.support.cli.runner import build_environment
+from tests.support.cli import build_environment
 
 
 @pytest.mark.integration

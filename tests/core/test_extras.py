@@ -9,7 +9,7 @@ from portal.config.settings import ROOT
 from portal.core import extras
 from portal.core.extras import PKCS11, POSTGRES, READINGS, S3, MissingExtraError
 from portal.lib import readings
-from tests.support.cli.runner import run_command
+from tests.support.cli import run_command
 
 
 def uninstall(extra: extras.Extra, monkeypatch: pytest.MonkeyPatch) -> None:

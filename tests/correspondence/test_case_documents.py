@@ -49,7 +49,8 @@ from tests.support.app import client_of
 from tests.support.arguments import make_offline_entry
 from tests.support.correspondence.buttons import press as press_button
 from tests.support.disclosure import Campaign
-from tests.support.members.factories import make_basis, make_person
+from tests.support.factories import make_person
+from tests.support.members.authority import make_basis
 from tests.support.scenario import AT
 
 pytestmark = pytest.mark.integration

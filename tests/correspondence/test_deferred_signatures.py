@@ -10,8 +10,8 @@ from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.deferral import defer_newcomers, get_deferrals
 from portal.signoffs.rounds.opening import add_to_roll
 from portal.signoffs.signed_works.entries import list_entries
+from tests.support.factories import configure
 from tests.support.scenario import CONSENTS
-from tests.support.signoffs.requests import configure
 
 
 def _open_late_round(issued) -> str:

@@ -20,7 +20,7 @@ from portal.correspondence.escalation import case_file, documents, mandates
 from portal.correspondence.escalation import service as escalation
 from portal.correspondence.escalation.suggestions import suggest_escalation_steps
 from tests.support.app import client_of, submit
-from tests.support.correspondence.publication import unpacked
+from tests.support.correspondence.rows import unpacked
 from tests.support.scenario import AT
 
 TODAY = AT.date()

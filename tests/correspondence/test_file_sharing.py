@@ -17,8 +17,8 @@ from portal.correspondence.text_review import list_texts_to_check
 from tests.api.scenario import create_api_client
 from tests.support.app import client_of
 from tests.support.correspondence.buttons import press
-from tests.support.correspondence.files import share_file
 from tests.support.correspondence.rows import AT as SCENARIO_AT
+from tests.support.correspondence.rows import share_file
 from tests.support.scenario import AT
 
 SLIP, PROOF = (Attachment(f"{name}.pdf", digest_bytes(name.encode())) for name in ("slip", "proof"))

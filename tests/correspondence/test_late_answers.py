@@ -23,13 +23,13 @@ from portal.web.jinja.filters import get_user_timezone
 from tests.signoffs.views.browsing import Page
 from tests.support.app import client_of
 from tests.support.arguments import countersigning_arguments
+from tests.support.factories import configure
 from tests.support.letters.issued import SILENT, issue_open_vote
+from tests.support.queued_mail import read_mail
 from tests.support.scenario import CONSENTS, start_of_minute
 from tests.support.scenario_snapshots import run_or_restore
 from tests.support.scenarios import offline_answers
 from tests.support.scenarios.corrections import add_second_staff_user, amend, submit_objection
-from tests.support.sending.link_visitor import read_mail
-from tests.support.signoffs.requests import configure
 
 pytestmark = pytest.mark.integration
 APPROVE, MINUTE = "Record approval and authority to send", timedelta(minutes=1)

@@ -29,8 +29,7 @@ from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.supporters import SignOnAnswer, accept_answers
 from tests.support.app import client_of
 from tests.support.arguments import countersigning_arguments
-from tests.support.letters.issued import SILENT, issue_open_vote
-from tests.support.letters.link_signers import list_recipients, sign_follow_up
+from tests.support.letters.issued import SILENT, issue_open_vote, list_recipients, sign_follow_up
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS
 from tests.support.scenario_snapshots import run_or_restore

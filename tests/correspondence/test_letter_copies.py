@@ -39,9 +39,9 @@ from tests.support.app import client_of
 from tests.support.correspondence.issued_letter import issue_or_restore
 from tests.support.html_checks import page, text_of
 from tests.support.microsoft import use_microsoft
+from tests.support.notifications.queue import Backend, GraphBackend, enqueue_mail, use_backend
 from tests.support.notifications.relay import HANG_UP
-from tests.support.scenarios.mail_queue import Backend, GraphBackend, enqueue_mail, use_backend
-from tests.support.scenarios.races import together
+from tests.support.races import together
 from tests.support.tiers import PATIENCE
 
 TO, SECOND, THIRD = "legal@recipient.example", "board@recipient.example", "clerk@recipient.example"

@@ -42,12 +42,12 @@ from portal.ops.backup.file_refs import list_referenced_digests
 from portal.signoffs.answers.service import withdraw_signoff
 from tests.support.app import client_of, create_test_app
 from tests.support.correspondence.issued_letter import IssuedLetterFixture, issue_or_restore
-from tests.support.correspondence.races import run_in_race
 from tests.support.html_checks import page, text_of
 from tests.support.letters.finished_pdf import read_pages
+from tests.support.notifications.bounce_reports import make_report
+from tests.support.notifications.queue import list_message_rows
 from tests.support.notifications.relay import Relay
-from tests.support.scenarios.bounce_reports import make_report
-from tests.support.scenarios.mail_queue import list_message_rows
+from tests.support.races import run_in_race
 
 TO, CC = "legal@recipient.example", "counsel@firm.example"
 PRESS, GONE = "desk@courier.example", "gone@recipient.example"

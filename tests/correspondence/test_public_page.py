@@ -29,7 +29,7 @@ from tests.support.app import create_test_app
 from tests.support.correspondence.issued_letter import IssuedLetterFixture
 from tests.support.disclosure import Campaign
 from tests.support.scenario import build_scenario
-from tests.support.scenarios.renames import rename_company
+from tests.support.signoffs.rounds import rename_company
 
 COMPANIES = (
     ("public", "public", ["Harbour Lights", "ほたるの川", "=Plus"]),

@@ -13,7 +13,7 @@ from portal.identity.rate_limits import LIMITS
 from portal.letters import embargo
 from portal.letters import service as letters
 from tests.support.app import client_of
-from tests.support.correspondence.publication import unpacked
+from tests.support.correspondence.rows import unpacked
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.scenario import AT
 

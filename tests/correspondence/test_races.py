@@ -8,7 +8,7 @@ import pytest
 from portal.core.errors import Conflict
 from portal.letters import embargo, supplements
 from portal.letters import service as letters
-from tests.support.correspondence.races import run_in_race
+from tests.support.races import run_in_race
 from tests.support.scenario import AT
 
 pytestmark = pytest.mark.both_databases

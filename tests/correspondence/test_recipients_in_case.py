@@ -12,8 +12,8 @@ from portal.core.errors import ValidationError
 from portal.correspondence.escalation import documents
 from portal.correspondence.escalation import service as escalation
 from tests.support.app import client_of, submit
+from tests.support.campaigns import change_recipient
 from tests.support.scenario import AT
-from tests.support.scenarios.corrections import change_recipient
 
 pytestmark = pytest.mark.integration
 

@@ -10,12 +10,12 @@ from portal.correspondence.models import DeliveryChannel
 from portal.correspondence.service import prepare_delivery
 from tests.support.app import client_with_new_seat, submit
 from tests.support.correspondence.buttons import press
-from tests.support.correspondence.publication import publish
 from tests.support.correspondence.rows import (
     PROJECTION,
     SEALED,
     CorrespondenceFixture,
     create_correspondence_fixture,
+    publish,
 )
 from tests.support.html_checks import page, text_of
 

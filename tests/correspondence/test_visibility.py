@@ -14,8 +14,7 @@ from portal.correspondence.dto import Attachment
 from portal.correspondence.inquiries import answer_inquiry, get_inquiry_exhibits, raise_inquiry
 from portal.correspondence.models import DeliveryChannel, MemberAccess
 from portal.correspondence.visibility import set_member_access
-from tests.support.correspondence.files import share_file
-from tests.support.correspondence.rows import AT
+from tests.support.correspondence.rows import AT, share_file
 
 FILE = Attachment("file.pdf", digest_bytes(b"file"))
 

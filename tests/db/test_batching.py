@@ -6,7 +6,7 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.ids import new_id
 from portal.members.models import Member
-from tests.support.members.factories import make_member
+from tests.support.factories import make_member
 
 pytestmark = pytest.mark.variation
 

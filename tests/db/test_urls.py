@@ -4,7 +4,7 @@ import sqlite3
 
 import pytest
 
-from tests.support.cli.runner import run_command
+from tests.support.cli import run_command
 from tests.support.servers import free_port
 
 

@@ -22,9 +22,9 @@ from portal.works.lists.service import delete_row, get_draft_works, undo_last_ch
 from portal.works.lists.uploads import compare_upload, confirm_upload, save_upload
 from portal.works.submissions.reuse import compare_provided_file, submit_for_member
 from portal.works.submissions.service import submit_list
-from tests.support.marked_sheets import build_hidden_columns, build_marked_sheet
-from tests.support.member_import import import_members
+from tests.support.table_imports import import_members
 from tests.support.tiers import SOAK
+from tests.support.workbooks import build_hidden_columns, build_marked_sheet
 
 pytestmark = pytest.mark.scenario(stub_lists=False)
 

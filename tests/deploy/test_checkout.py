@@ -22,7 +22,7 @@ from portal.members.registry.service import set_association
 from portal.members.seats.service import add_seat
 from portal.ops.monitoring.views import hold_requests_until_migrated
 from tests.support.app import create_test_app
-from tests.support.cli.runner import build_environment
+from tests.support.cli import build_environment
 from tests.support.databases import stamp_revision
 from tests.support.sessions import client_for
 

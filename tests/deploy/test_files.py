@@ -12,7 +12,7 @@ from portal.config.environment import from_environment
 from portal.config.settings import ROOT
 from portal.config.unknown import SETTING_NAMES, TOOL_VARIABLES, warn_about_unknown_settings
 from tests.deploy.container_image import PYTHON_IMAGE, read_blueprint
-from tests.support.deploy.containerfile import DEPLOY, read_deploy_file, read_instructions
+from tests.support.repository import DEPLOY, read_deploy_file, read_instructions
 
 VARIABLE_NAMES = SETTING_NAMES | {"DATABASE_URL", "PORT"}
 DOTENV = {

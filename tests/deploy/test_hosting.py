@@ -14,7 +14,7 @@ from portal.config.variables import InvalidSettingError
 from tests.journeys.journey import Journey
 from tests.support.app import create_test_app
 from tests.support.audit.wishes import Wishes
-from tests.support.cli.runner import build_environment, run_command
+from tests.support.cli import build_environment, run_command
 from tests.support.proxies import running_proxies
 from tests.support.servers import RunningPortal, free_port, launch_browser, running_server
 

@@ -15,7 +15,7 @@ import pytest
 
 from deploy.loopback import list_child_pids, wait_until
 from portal.config.settings import ROOT
-from tests.support.cli.runner import build_environment
+from tests.support.cli import build_environment
 from tests.support.programs import require_program
 from tests.support.servers import free_port
 

@@ -16,7 +16,7 @@ from portal.config.unknown import SETTING_NAMES
 from portal.config.variables import InvalidSettingError
 from portal.core.actor import system_actor
 from portal.ops.log_origin import rename_unused_log
-from tests.support.cli.runner import run_command
+from tests.support.cli import run_command
 
 TYPO, URL = "https://leters.guild.example", "https://letters.guild.example"
 OLD, NEW = "leters.guild.example/log", "letters.guild.example/log"

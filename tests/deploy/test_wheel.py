@@ -13,7 +13,7 @@ import pytest
 
 from portal.config.settings import ROOT
 from tests.rehearsal.files import EDITIONS, write_inputs
-from tests.support.cli.runner import build_environment
+from tests.support.cli import build_environment
 from tests.support.servers import free_port, running_server
 from tests.support.tiers import SOAK
 

@@ -24,16 +24,16 @@ from portal.drafting.visibility import Audience, SharingMode
 from tests.support.actors import make_actor
 from tests.support.app import client_of, client_with_new_seat, create_test_app
 from tests.support.databases import use_sqlite_copy
-from tests.support.pdf.poppler import extract_pdf_text
-from tests.support.rows import insert
-from tests.support.scenario import DUE, LATER, build_scenario
-from tests.support.scenarios.comments import (
+from tests.support.drafting.discussion import (
     get_latest_revision,
     get_passage,
     get_signatory,
     post_comment,
     set_sharing,
 )
+from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.rows import insert
+from tests.support.scenario import DUE, LATER, build_scenario
 from tools.access_docs import BY_TOKEN
 
 TO_STAFF = {"canarycomment", "canaryproposal", "canarywhy", "canaryfile", "canaryquestion"}

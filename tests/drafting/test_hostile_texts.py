@@ -28,7 +28,7 @@ from portal.letters.pdf.letter import render_letter_pdf
 from portal.notifications.content.rendering import render_email
 from tests.support.app import client_of
 from tests.support.html_checks import page, text_of
-from tests.support.letters.printed_text import strip_headers_and_footers
+from tests.support.letters.form_records import strip_headers_and_footers
 from tests.support.pdf.examples import make_sample_letter
 from tests.support.pdf.poppler import extract_pdf_pages
 from tests.support.scenario import SignoffScenario

@@ -18,7 +18,7 @@ from portal.members.registry.service import update_association_settings
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from tests.support.actors import make_actor
-from tests.support.read_confirmations import store_read_confirmation
+from tests.support.drafting.discussion import store_read_confirmation
 from tests.support.scenario import AT, DUE, EXAMPLE, LATER
 
 pytestmark = pytest.mark.scenario(count=2, stub_lists=False)

@@ -15,9 +15,8 @@ from portal.drafting.wizard import examples
 from portal.drafting.wizard.service import list_missing_exhibits
 from portal.evidence import service as evidence
 from tests.support.app import client_with_new_seat, submit
-from tests.support.evidence.briefs import compose
+from tests.support.evidence import add, compose
 from tests.support.html_checks import page, text_of
-from tests.support.scenarios.evidence_files import add
 from tests.support.works.sample_lists import make_works_scenario
 
 

@@ -15,8 +15,7 @@ from portal.evidence import service as evidence
 from portal.evidence.models import Exhibit
 from portal.evidence.validation import MAX_LENGTHS
 from tests.support.app import client_with_new_seat, submit
-from tests.support.evidence.briefs import compose
-from tests.support.scenarios.evidence_files import add
+from tests.support.evidence import add, compose
 
 
 def load(scenario):

@@ -15,8 +15,8 @@ from portal.evidence.enclosures import EnclosedPdf, UnchosenVersionError, prepar
 from portal.letters.preflight.service import check_draft
 from tests.support.app import client_of, submit
 from tests.support.disclosure import HIDDEN, Campaign
+from tests.support.evidence import add
 from tests.support.pdf_files import build_pdf, make_covered_pdf, make_pdf, save_pdf
-from tests.support.scenarios.evidence_files import add
 
 PASSAGE = "Company 1, Inc. would cut back."
 

@@ -22,8 +22,7 @@ from tests.faults.disks import (
     ExhibitUploaders,
     FaultyInstallation,
 )
-from tests.support.editions import list_edition_digests
-from tests.support.ops.recovery import carry_and_issue
+from tests.support.issuing import carry_and_issue, list_edition_digests
 from tests.support.tiers import SOAK
 
 MIN_REJECTIONS = 10_000 if SOAK else 50

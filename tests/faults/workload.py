@@ -31,7 +31,7 @@ from portal.notifications.outbox import WITHDRAWN
 from portal.ops.backup.file_refs import list_required_digests
 from tests.faults.clients import Browser, Signatory, Unacknowledged, cookie_for, issue
 from tests.faults.coalition import Coalition
-from tests.support.editions import list_edition_digests
+from tests.support.issuing import list_edition_digests
 from tests.support.sessions import next_code
 
 T = TypeVar("T")

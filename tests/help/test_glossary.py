@@ -13,7 +13,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
 from tests.support.actors import make_actor
 from tests.support.app import client_with_new_seat, submit
-from tests.support.association import create_association
+from tests.support.factories import create_association
 from tests.support.html_checks import page, text_of
 from tests.support.rows import insert
 from tests.support.stubs import replace_function

@@ -8,8 +8,8 @@ import pytest
 from portal.help import guide_builder, markdown
 from portal.help.guide_pdf import WIDTH, GuideImage
 from portal.lib.pdf.images import read_png
-from tests.support.generated_pdfs import assert_current_at_release
-from tests.support.pdf.images import png
+from tests.support.images import png
+from tests.support.repository import assert_current_at_release
 
 GUIDE_VERSIONS = [(guide, language) for guide in guide_builder.GUIDES for language in ("en", "ja")]
 

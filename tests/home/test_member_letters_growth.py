@@ -13,11 +13,12 @@ from portal.sending.drafts import create_letter
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import mailbox
 from portal.signoffs.rounds.closing import close_round
+from tests.support.actors import anonymous_actor
 from tests.support.arguments import countersigning_arguments
 from tests.support.scenarios.office import LETTER
 from tests.support.sending.link_visitor import JANE, Visitor, circulate
 from tests.support.sessions import client_for
-from tests.support.signoffs.requests import anonymous_actor, client_with
+from tests.support.signoffs.requests import client_with
 from tests.support.statements import count_statements
 
 LINE = f"Acme Inc., Jane Smith, {JANE}"

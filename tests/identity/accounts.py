@@ -1,62 +1,36 @@
 """Helpers for tests of sessions, password reset and timing, on either database."""
 
-import re
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
-from pathlib import Path
+from datetime import UTC, datetime
 from typing import Any
 
 import sqlalchemy as sa
-from flask import Flask
 
 from portal import db
 from portal.core.actor import Actor, StepUpProof, system_actor
-from portal.core.ids import new_id
-from portal.core.permissions import Permission, Role
+from portal.core.permissions import Role
 from portal.identity.login.password_reset import JOB, send_reset_link
-from portal.identity.models import Person
-from portal.identity.people.service import create_person
-from portal.jobs.worker import Worker
-from portal.members.models import Seat
 from portal.members.seats.service import add_seat
 from portal.notifications import mailer
 from portal.notifications.models import Message
-from tests.support.actors import make_actor
+from tests.support.actors import make_actor, system_now
+from tests.support.factories import make_account
 from tests.support.pages import Browser
 from tests.support.sessions import two_factors
 
-PASSWORD = "four ginkgo leaves on my desk"
 NEW_PASSWORD = "seven crows above the harbour"
-
-
-def make_system_actor() -> Actor:
-    return system_actor(datetime.now(UTC))
-
-
-def make_account(
-    email: str = "aya@mizuki.example", name: str = "水城 彩", password: str | None = PASSWORD
-) -> Any:
-    return db.run(
-        create_person, make_system_actor(), email=email, name=name, language="en", password=password
-    )
 
 
 def make_staff_account(email: str, *roles: Role) -> tuple[Any, Any]:
     """Create a staff user with these roles and return the person and the seat."""
     user = make_account(email, email.partition("@")[0])
-    return user, db.run(add_seat, make_system_actor(), person_id=user.id, member_id=None, roles=roles)
+    return user, db.run(add_seat, system_now(), person_id=user.id, member_id=None, roles=roles)
 
 
 def make_stepped_up_actor(who: Any, *roles: Role, at: datetime | None = None) -> Actor:
     """Return an actor for *who* with a step-up proof that covers every action."""
     actor = make_actor(*roles, person_id=who.id, at=at)
     return Actor(**{**actor.__dict__, "proof": StepUpProof(None, "", actor.at, two_factors(actor.at)[:1])})
-
-
-def drain_worker(app: Flask) -> None:
-    """Run the worker until all due jobs and emails are processed."""
-    worker: Worker = app.extensions["rensho-worker"]()
-    worker.drain()
 
 
 @dataclass(frozen=True)
@@ -78,7 +52,7 @@ def list_identity_mails(template: str | None = None) -> list[RenderedMail]:
         return [(row.recipient, row.template, row.language, row.context, row.secret) for row in rows]
 
     rendered = []
-    for to, name, language, context, secret in db.read(find, make_system_actor()):
+    for to, name, language, context, secret in db.read(find, system_now()):
         if not name.startswith("identity/") or template not in {None, name.removeprefix("identity/")}:
             continue
         from portal.notifications.content.rendering import render_email
@@ -116,30 +90,4 @@ def request_reset_link(browser: Browser, email: str = "aya@mizuki.example") -> s
 
 
 def update_row(model: type, key: str, **values: Any) -> None:
-    db.run(
-        lambda s, _a: s.execute(sa.update(model).where(model.id == key).values(**values)), make_system_actor()
-    )
-
-
-__all__ = [
-    "NEW_PASSWORD",
-    "PASSWORD",
-    "Browser",
-    "Path",
-    "Permission",
-    "Person",
-    "RenderedMail",
-    "Seat",
-    "drain_worker",
-    "list_identity_mails",
-    "make_account",
-    "make_staff_account",
-    "make_stepped_up_actor",
-    "make_system_actor",
-    "new_id",
-    "re",
-    "request_reset_link",
-    "run_reset_jobs",
-    "timedelta",
-    "update_row",
-]
+    db.run(lambda s, _a: s.execute(sa.update(model).where(model.id == key).values(**values)), system_now())

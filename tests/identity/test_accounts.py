@@ -20,18 +20,15 @@ from portal.members.invitations.service import create_first_administrator, invit
 from portal.members.seats.service import add_seat, end_seat, grant_roles
 from tests.identity.accounts import (
     NEW_PASSWORD,
-    PASSWORD,
     Browser,
     list_identity_mails,
-    make_account,
     make_stepped_up_actor,
-    make_system_actor,
     request_reset_link,
     run_reset_jobs,
 )
-from tests.support.actors import make_actor
+from tests.support.actors import make_actor, system_now
 from tests.support.app import create_test_app
-from tests.support.members.factories import make_member
+from tests.support.factories import PASSWORD, make_account, make_member
 
 pytestmark = pytest.mark.app(step_up=True)
 
@@ -43,7 +40,7 @@ OTHER = "aya@yamazaki.example"
 def user(database):
     """A user with a seat at a member, because actions that need a step-up also need a seat."""
     account, member = make_account(), make_member()
-    db.run(add_seat, make_system_actor(), person_id=account.id, member_id=member.id, roles=[Role.viewer])
+    db.run(add_seat, system_now(), person_id=account.id, member_id=member.id, roles=[Role.viewer])
     return account
 
 
@@ -84,7 +81,7 @@ def test_email_change_is_confirmed_by_link_and_notifies_old_address(app, browser
     assert "/sign-in" in other_browser.where("/account")
     Browser(app).post("/sign-in", 422, email=EMAIL, password=PASSWORD)
     Browser(app).sign_in(OTHER, PASSWORD)
-    person = db.read(lambda s, _a: find_person(s, OTHER), make_system_actor())
+    person = db.read(lambda s, _a: find_person(s, OTHER), system_now())
     assert person.email == OTHER
 
 
@@ -106,7 +103,7 @@ def test_email_change_link_works_only_for_signed_in_requester(app, browser):
     eve.sign_in("eve@yamazaki.example", PASSWORD)
     eve.get(link, 404)
     assert eve.client.post(link, data={"csrf_token": eve.token("/account")}).status_code == 404
-    assert db.read(lambda s, _a: find_person(s, EMAIL), make_system_actor()) is not None
+    assert db.read(lambda s, _a: find_person(s, EMAIL), system_now()) is not None
 
 
 @pytest.mark.variation
@@ -123,7 +120,7 @@ def test_email_change_link_expires(browser, user):
     token = request_email_change(browser).rpartition("/")[2]
     created_at = db.read(
         lambda s, _a: s.scalar(sa.select(Challenge.created_at).where(Challenge.kind == "email")),
-        make_system_actor(),
+        system_now(),
     )
     for age, is_valid in ((timedelta(minutes=59), True), (accounts.EMAIL_LINK_LIFETIME, False)):
         actor = make_actor(person_id=user.id, at=created_at + age)
@@ -158,7 +155,7 @@ def test_email_change_is_rejected_if_address_was_taken_meanwhile(app, browser):
     link = request_email_change(browser)
     make_account(OTHER, "Somebody")
     assert "Another account" in browser.post(link, 422)
-    assert db.read(lambda s, _a: find_person(s, EMAIL), make_system_actor()) is not None
+    assert db.read(lambda s, _a: find_person(s, EMAIL), system_now()) is not None
 
 
 @pytest.mark.variation
@@ -258,7 +255,7 @@ def test_user_is_notified_when_seat_is_added_changed_or_ended(user):
 @pytest.mark.integration
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_account_emails_render_in_recipients_language(app, browser, user, language):
-    db.run(lambda s, _a: s.execute(sa.update(Person).values(language=language)), make_system_actor())
+    db.run(lambda s, _a: s.execute(sa.update(Person).values(language=language)), system_now())
     browser.post("/account/password", page="/account", old=PASSWORD, new=NEW_PASSWORD)
     make_account("ken@yamazaki.example", "Ken")
     for email in (OTHER, "ken@yamazaki.example"):
@@ -306,16 +303,16 @@ def test_invitation_does_not_reveal_existing_account_to_manager(user, tmp_path):
 @pytest.mark.variation
 def test_invitation_page_asks_existing_user_to_sign_in(user, tmp_path):
     app = create_test_app(tmp_path)
-    token = db.run(create_first_administrator, make_system_actor(), email=EMAIL, name="Aya")
-    assert db.read(read_invitation, make_system_actor(), token=token).has_account
+    token = db.run(create_first_administrator, system_now(), email=EMAIL, name="Aya")
+    assert db.read(read_invitation, system_now(), token=token).has_account
     assert "Sign in to accept" in Browser(app).get(f"/invitation/{token}")
 
 
 @pytest.mark.variation
 def test_disabling_account_invalidates_email_change_link(app, browser, user):
     link = request_email_change(browser)
-    db.run(accounts.disable_account, make_system_actor(), person_id=user.id)
-    db.run(accounts.enable_account, make_system_actor(), person_id=user.id)
+    db.run(accounts.disable_account, system_now(), person_id=user.id)
+    db.run(accounts.enable_account, system_now(), person_id=user.id)
     new_browser = Browser(app)
     new_browser.sign_in(EMAIL, PASSWORD)
     new_browser.get(link, 404)
@@ -326,7 +323,7 @@ def test_repeated_reset_job_sends_one_email(app, user):
     password_reset.request_password_reset(make_actor(person_id=None), email=EMAIL)
     payload = db.read(
         lambda s, _a: s.execute(sa.text("SELECT payload FROM job WHERE kind = 'identity.reset'")).scalar(),
-        make_system_actor(),
+        system_now(),
     )
     import json
 

@@ -18,9 +18,9 @@ from portal.identity.mfa.service import decrypt_totp_secret, store_totp_secret
 from portal.identity.models import Totp
 from portal.letters.seal.signer import load_sealer
 from portal.notifications import mailer, outbox
-from tests.identity.accounts import make_account, make_system_actor
-from tests.support.actors import make_actor
+from tests.support.actors import make_actor, system_now
 from tests.support.app import create_test_app
+from tests.support.factories import make_account
 from tests.support.installations import SECRET
 
 pytestmark = pytest.mark.both_databases
@@ -67,10 +67,10 @@ def person_with_secrets(database):
     old_mailer = mailer.get_mailer()
     mailer.configure_mailer(replace(old_mailer, secret_key=SECRET))
     aya = make_account("aya@mizuki.example", "水城 彩").id
-    db.run(store_totp_secret, make_system_actor(), person_id=aya, secret="JBSWY3DPEHPK3PXP")
+    db.run(store_totp_secret, system_now(), person_id=aya, secret="JBSWY3DPEHPK3PXP")
     db.run(
         outbox.enqueue_message,
-        make_system_actor(),
+        system_now(),
         key="1",
         to="aya@mizuki.example",
         language="en",
@@ -84,16 +84,16 @@ def person_with_secrets(database):
 
 def read_totp_secret(aya, secrets):
     mailer.configure_mailer(replace(mailer.get_mailer(), secret_key=secrets))
-    return db.read(lambda s, _a: decrypt_totp_secret(s.get_one(Totp, aya)), make_system_actor())
+    return db.read(lambda s, _a: decrypt_totp_secret(s.get_one(Totp, aya)), system_now())
 
 
 def test_renew_reencrypts_stored_secrets_with_new_key(person_with_secrets):
     assert read_totp_secret(person_with_secrets, NEW) is None
     assert read_totp_secret(person_with_secrets, (NEW, SECRET)) == "JBSWY3DPEHPK3PXP"
-    assert db.run(keys.renew, make_system_actor(), secrets=(NEW, SECRET)) == (2, 0)
+    assert db.run(keys.renew, system_now(), secrets=(NEW, SECRET)) == (2, 0)
     assert read_totp_secret(person_with_secrets, NEW) == "JBSWY3DPEHPK3PXP"
-    assert db.run(keys.renew, make_system_actor(), secrets=(NEW,)) == (2, 0)  # again, and without the old one
-    assert db.run(keys.renew, make_system_actor(), secrets=("x" * 40,)) == (0, 2)
+    assert db.run(keys.renew, system_now(), secrets=(NEW,)) == (2, 0)  # again, and without the old one
+    assert db.run(keys.renew, system_now(), secrets=("x" * 40,)) == (0, 2)
     assert read_totp_secret(person_with_secrets, NEW) == "JBSWY3DPEHPK3PXP"
 
 
@@ -116,7 +116,7 @@ def test_webhook_secret_is_readable_after_secret_rotation(database):
     def read_secrets(session, actor):
         return webhooks.get_signing_secrets(session.scalar(sa.select(WebhookEndpoint)), actor.at, NEW)
 
-    assert db.run(keys.renew, make_system_actor(), secrets=(NEW, SECRET)) == (1, 0)
+    assert db.run(keys.renew, system_now(), secrets=(NEW, SECRET)) == (1, 0)
     assert db.read(read_secrets, admin) == [secret]
 
 

@@ -20,9 +20,9 @@ from portal.identity.models import Person, SignInSession
 from portal.identity.people import passwords
 from portal.identity.people.service import create_person, edit_account, find_person
 from tests.support.actors import make_actor
+from tests.support.factories import PASSWORD
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
-PASSWORD = "four ginkgo leaves on my desk"
 
 
 def anonymous(at=AT, address="192.0.2.7"):

@@ -24,18 +24,16 @@ from portal.members.seats.service import end_seat, grant_roles, list_active_seat
 from portal.privacy import purge
 from tests.identity.accounts import (
     NEW_PASSWORD,
-    PASSWORD,
     Browser,
-    make_account,
     make_staff_account,
     make_stepped_up_actor,
-    make_system_actor,
     request_reset_link,
     update_row,
 )
-from tests.support.actors import make_actor
+from tests.support.actors import make_actor, system_now
 from tests.support.app import create_test_app
 from tests.support.db_snapshots import fill_or_restore
+from tests.support.factories import PASSWORD, make_account
 from tests.support.pages import PageValidator
 from tests.support.scenario import start_of_minute
 from tests.support.sessions import next_code, restore_step_up
@@ -135,7 +133,7 @@ EVENTS = {
     "ending all others, elsewhere": lambda h: _revoke_elsewhere(h, "/account/sessions/end"),
     "revocation by an administrator": lambda h: h.run_as_admin(revoke_person_sessions, person_id=h.user.id),
     "revocation from the command line": lambda h: db.run(
-        revoke_person_sessions, make_system_actor(), person_id=h.user.id
+        revoke_person_sessions, system_now(), person_id=h.user.id
     ),
     "disabling the account": lambda h: h.run_as_admin(disable_person, person_id=h.user.id),
     "removing a role": lambda h: h.run_as_admin(grant_roles, seat_id=h.seat.id, roles=[Role.counsel]),
@@ -266,9 +264,7 @@ def test_session_tokens_are_unique_long_and_not_stored_in_plain_text(account):
     }
     assert len(tokens) == 50
     assert min(map(len, tokens)) >= 43  # 256 bits
-    stored = db.read(
-        lambda s, _a: repr(s.execute(sa.select(SignInSession.__table__)).all()), make_system_actor()
-    )
+    stored = db.read(lambda s, _a: repr(s.execute(sa.select(SignInSession.__table__)).all()), system_now())
     assert not [token for token in tokens if token in stored]
 
 
@@ -415,9 +411,7 @@ def test_revoked_sessions_are_purged_after_thirty_days(account):
     _update_session(account, revoked_at=datetime.now(UTC))
 
     def count(model):
-        return db.read(
-            lambda s, _a: s.scalar(sa.select(sa.func.count()).select_from(model)), make_system_actor()
-        )
+        return db.read(lambda s, _a: s.scalar(sa.select(sa.func.count()).select_from(model)), system_now())
 
     assert (count(SignInSession), count(StepUp)) == (1, 1)
     db.run(
@@ -431,9 +425,9 @@ def test_revoked_sessions_are_purged_after_thirty_days(account):
 
 
 def test_challenge_is_purged_a_day_after_it_expires(database):
-    db.run(issue_challenge, make_system_actor(), kind="reset", valid_for=timedelta(hours=1))
+    db.run(issue_challenge, system_now(), kind="reset", valid_for=timedelta(hours=1))
     for hours, is_due in ((24, False), (26, True)):
-        later = system_actor(make_system_actor().at + timedelta(hours=hours))
+        later = system_actor(system_now().at + timedelta(hours=hours))
         assert db.read(purge.has_expired_data, later) == is_due
         db.run(purge.purge_expired_data, later)
         assert db.fetch(lambda session: session.scalar(sa.select(Challenge.id)) is None) == is_due
@@ -496,9 +490,9 @@ def test_last_enabled_administrator_cannot_be_disabled_or_removed(account):
 
     db.run(disable_person, account.actor, person_id=account.user.id)
     with pytest.raises(Conflict):
-        db.run(disable_person, make_system_actor(), person_id=account.admin.id)
+        db.run(disable_person, system_now(), person_id=account.admin.id)
     with pytest.raises(Conflict):  # an administrator who is disabled does not count
-        db.run(end_seat, make_system_actor(), seat_id=account.admin_seat.id)
+        db.run(end_seat, system_now(), seat_id=account.admin_seat.id)
 
 
 @pytest.mark.both_databases
@@ -525,12 +519,12 @@ def test_administrators_disabling_each_other_concurrently_leaves_one(account):
 
 @pytest.mark.variation
 def test_seats_of_disabled_user_are_listed_but_inactive(account):
-    assert len(db.read(lambda s, _a: list_active_seats(s, None), make_system_actor())) == 2
+    assert len(db.read(lambda s, _a: list_active_seats(s, None), system_now())) == 2
     db.run(disable_person, account.actor, person_id=account.user.id)
-    assert [
-        seat.person_id for seat in db.read(lambda s, _a: list_active_seats(s, None), make_system_actor())
-    ] == [account.admin.id]
-    assert len(db.read(list_seats, make_system_actor(), member_id=None)) == 2
+    assert [seat.person_id for seat in db.read(lambda s, _a: list_active_seats(s, None), system_now())] == [
+        account.admin.id
+    ]
+    assert len(db.read(list_seats, system_now(), member_id=None)) == 2
 
 
 @pytest.mark.hostile("session")
@@ -578,7 +572,7 @@ def test_account_events_are_purged_and_those_of_unknown_accounts_sooner(account)
 
     def count():
         where = AccountEvent.kind == "failed"
-        return db.read(lambda s, _a: s.scalar(sa.select(sa.func.count()).where(where)), make_system_actor())
+        return db.read(lambda s, _a: s.scalar(sa.select(sa.func.count()).where(where)), system_now())
 
     assert count() == 2
     db.run(purge.purge_expired_data, system_actor(datetime.now(UTC) + timedelta(days=2)))

@@ -14,7 +14,7 @@ from portal.rehearsal import demo, demo_letter
 from portal.rehearsal.inputs import load_example_association
 from tests.support.audit.closing import run_audit
 from tests.support.audit.wishes import Wishes
-from tests.support.cli.runner import restoring_globals
+from tests.support.cli import restoring_globals
 from tests.support.servers import RunningPortal
 
 NAMING_LABELS = {

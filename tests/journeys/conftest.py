@@ -10,8 +10,8 @@ from playwright.sync_api import Browser
 from tests.browser.site import Site, site
 from tests.journeys.auditing import audit_journey
 from tests.journeys.journey import Journey
-from tests.support.association import create_association
 from tests.support.audit.wishes import Wishes
+from tests.support.factories import create_association
 from tests.support.servers import RunningPortal, launch_browser, running_portal
 
 

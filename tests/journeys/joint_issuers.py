@@ -4,8 +4,9 @@ import lxml.html
 
 from tests.support.audit.wishes import Wishes
 from tests.support.client import CODE_PATTERN, find_in_outbox
-from tests.support.scenarios.http_journey import PASSWORD, User, run_worker
+from tests.support.scenarios.http_journey import PASSWORD, User
 from tests.support.signing import read_submission
+from tests.support.worker import run_worker
 
 LETTER = "# Harbour fees\n\nDear Minister,\n\nPlease keep the fees as they are.\n\nYours sincerely,"
 

@@ -17,8 +17,9 @@ from tests.support.client import Browser
 from tests.support.drafting.letters import FINISHED
 from tests.support.html_checks import page, read_text_areas
 from tests.support.pdf.poppler import extract_pdf_text
-from tests.support.scenarios.http_journey import PASSWORD, User, run_worker, set_up_association
+from tests.support.scenarios.http_journey import PASSWORD, User, set_up_association
 from tests.support.tiers import DATABASES
+from tests.support.worker import run_worker
 
 COMPANIES = {
     "naoko@takahashi-eizo.example": (

@@ -11,7 +11,7 @@ import pytest
 from portal.identity.mfa import totp
 from tests.journeys.journey import CODE, PASSWORD, PHONE, SIGN_LINK, enrol_authenticator
 from tests.support.drafting.word_files import make_file
-from tests.support.ops.fakes import running_mail_server
+from tests.support.notifications.relay import running_mail_server
 
 pytestmark = pytest.mark.browser
 

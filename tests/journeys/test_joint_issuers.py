@@ -9,8 +9,9 @@ from tests.journeys.joint_issuers import LETTER, press, sign
 from tests.support.client import Browser
 from tests.support.html_checks import page
 from tests.support.pdf.poppler import extract_pdf_text
-from tests.support.scenarios.http_journey import PASSWORD, User, run_worker, set_up_association
+from tests.support.scenarios.http_journey import PASSWORD, User, set_up_association
 from tests.support.tiers import DATABASES
+from tests.support.worker import run_worker
 
 pytestmark = [pytest.mark.integration, pytest.mark.soak]
 

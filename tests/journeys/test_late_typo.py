@@ -7,7 +7,7 @@ from urllib.parse import urljoin
 import pytest
 
 from tests.journeys.journey import LATE_COMPANY, LATE_EMAIL, PASSWORD, SIGNERS
-from tests.support.cli.runner import run_command
+from tests.support.cli import run_command
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.server_clock import shared_clock
 from tests.support.servers import running_portal

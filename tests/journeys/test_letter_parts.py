@@ -7,10 +7,11 @@ import pytest
 
 from tests.journeys.joint_issuers import LETTER, press, sign
 from tests.support.client import Browser
-from tests.support.drafting.images import list_image_urls
-from tests.support.scenarios.http_journey import PASSWORD, User, run_worker, set_up_association
-from tests.support.scenarios.images import make_image
+from tests.support.drafting.letters import list_image_urls
+from tests.support.images import make_image
+from tests.support.scenarios.http_journey import PASSWORD, User, set_up_association
 from tests.support.tiers import DATABASES
+from tests.support.worker import run_worker
 
 pytestmark = pytest.mark.integration
 

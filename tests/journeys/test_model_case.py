@@ -17,10 +17,10 @@ from flask import template_rendered
 from portal.core.i18n.messages import msg
 from portal.letters.seal.signer import make_self_made_ca
 from tests.journeys.model_case import STAFF, START, Company, ModelCase, Visitor
-from tests.support.application.primary_actions import list_primary_actions
 from tests.support.audit.contents import extract_text, normalize_text
 from tests.support.audit.inventory import list_rows
 from tests.support.audit.wishes import Wishes
+from tests.support.crawl import list_primary_actions
 from tests.support.programs import require_program
 from tests.walk.installation import open_installation
 

@@ -23,10 +23,9 @@ from portal.rehearsal import scenario
 from tests.drafting.strategies import full_letter_texts, letter_texts, without_ids
 from tests.journeys import setup_steps
 from tests.journeys.people import open_user_browser, place_cursor
-from tests.support.drafting.letters import ENGLISH
-from tests.support.drafting.pasted_text import WORD_HTML
+from tests.support.drafting.letters import ENGLISH, WORD_HTML
+from tests.support.images import make_image
 from tests.support.programs import require_program
-from tests.support.scenarios.images import make_image
 from tests.support.sessions import next_code
 from tests.support.tiers import sample_size
 

@@ -11,8 +11,9 @@ from tests.journeys.joint_issuers import LETTER, choose_naming, press
 from tests.support.audit.wishes import Wishes
 from tests.support.client import CODE_PATTERN, Browser, find_in_outbox
 from tests.support.pdf.poppler import extract_pdf_text
-from tests.support.scenarios.http_journey import PASSWORD, User, run_worker, set_up_association
+from tests.support.scenarios.http_journey import PASSWORD, User, set_up_association
 from tests.support.tiers import DATABASES
+from tests.support.worker import run_worker
 
 pytestmark = pytest.mark.integration
 

@@ -20,10 +20,10 @@ from tests.journeys.realistic_letter import (
     rewrite,
     submit_list,
 )
-from tests.support.cli.runner import build_environment
+from tests.support.cli import build_environment
+from tests.support.notifications.bounce_reports import make_report
 from tests.support.notifications.relay import Relay
 from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
-from tests.support.scenarios.bounce_reports import make_report
 
 pytestmark = pytest.mark.browser
 

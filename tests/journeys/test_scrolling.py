@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 
 from tests.journeys.counting import CountingUser
 from tests.journeys.journey import CODE, PASSWORD, SIGN_LINK, SIGNERS, enrol_authenticator
-from tests.support.scenarios.images import make_image
+from tests.support.images import make_image
 
 pytestmark = pytest.mark.browser
 

@@ -5,7 +5,7 @@ import pytest
 from tests.journeys.counting import Counts
 from tests.journeys.journey import PASSWORD, PHONE, SIGNERS
 from tests.journeys.realistic_letter import Company, enter_code, expand, open_email
-from tests.support.cli.runner import run_command
+from tests.support.cli import run_command
 from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 
 pytestmark = pytest.mark.browser

@@ -12,8 +12,9 @@ from tests.support.audit.wishes import Wishes
 from tests.support.client import Browser, find_in_outbox
 from tests.support.crawl import crawl
 from tests.support.pdf.poppler import extract_pdf_text
-from tests.support.scenarios.http_journey import PASSWORD, User, run_worker, set_up_association
+from tests.support.scenarios.http_journey import PASSWORD, User, set_up_association
 from tests.support.tiers import DATABASES, SOAK
+from tests.support.worker import run_worker
 
 pytestmark = [pytest.mark.integration, pytest.mark.soak]
 

@@ -10,7 +10,8 @@ from tests.support.client import CODE_PATTERN, find_in_outbox
 from tests.support.drafting.word_editor import W, repack_docx
 from tests.support.html_checks import read_text_areas
 from tests.support.pdf.poppler import extract_pdf_text
-from tests.support.scenarios.http_journey import PASSWORD, User, run_worker, set_up_association
+from tests.support.scenarios.http_journey import PASSWORD, User, set_up_association
+from tests.support.worker import run_worker
 
 pytestmark = pytest.mark.integration
 

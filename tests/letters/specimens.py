@@ -20,9 +20,9 @@ from portal.letters.record.schema import LAYOUT
 from portal.lib.pdf.image_resize import resize_to_jpeg, resize_to_png
 from portal.lib.pdf.images import describe_image, read_image
 from portal.rehearsal.inputs import EXAMPLE
-from tests.support.certificates import make_certificate_record
 from tests.support.pdf.examples import (
     MEMBERS,
+    make_certificate_record,
     make_projection,
     make_schedule_csv,
     make_work_rows,

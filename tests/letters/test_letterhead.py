@@ -21,10 +21,10 @@ from portal.members.registry.paper import get_paper
 from portal.members.registry.service import get_association, set_association
 from tests.support.app import client_with_new_seat, submit
 from tests.support.html_checks import page, text_of
+from tests.support.images import make_image
 from tests.support.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
 from tests.support.letters.seal_examples import AT, LOG, get_test_sealer, make_log_entry, make_log_proof
 from tests.support.scenario import build_scenario
-from tests.support.scenarios.images import make_image
 from tests.support.verification import verify_bytes
 from tests.support.works.sample_lists import make_works_scenario
 

@@ -16,7 +16,7 @@ from portal.letters.seal.timestamps import TimestampAuthority
 from portal.rehearsal import example_letters
 from tests.letters.authorities import FakeAuthorities
 from tests.letters.specimens import SPECIMENS
-from tests.support.letters.long_table import LONG_TABLE, render
+from tests.support.letters.form_records import LONG_TABLE, render
 from tests.support.letters.seal_examples import AT, make_example_projection, render_stub_pdf
 from tests.support.pdf.examples import (
     MEMBERS,

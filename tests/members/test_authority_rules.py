@@ -22,8 +22,7 @@ from portal.members.authority_rules import (
     sanitize_evidence_name,
 )
 from portal.members.models import AUTHORITY_MOVES, AuthorityState
-from tests.support.members.authority_files import HTML, SVG, png
-from tests.support.members.factories import PDF
+from tests.support.members.authority import HTML, PDF, SVG, make_png_header
 
 AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 
@@ -95,7 +94,7 @@ def jpeg(width=1, height=1, frame=b"\xc0"):
 
 def test_pdf_png_and_jpeg_are_detected_by_content():
     assert detect_document_type(PDF) == "application/pdf"
-    assert detect_document_type(png()) == "image/png"
+    assert detect_document_type(make_png_header()) == "image/png"
     assert detect_document_type(jpeg()) == detect_document_type(jpeg(frame=b"\xc2")) == "image/jpeg"
 
 
@@ -110,7 +109,7 @@ def test_jpeg_may_have_a_trailer_but_a_thumbnail_does_not_complete_it():
     "data",
     [
         b"", HTML, SVG, b"%PDF", b"%PDF-1.7\n", b"%PDF-9.9\n%%EOF", HTML + PDF, b" " + PDF, b"\x89PNG\r\n\x1a\n",
-        png()[:-1], png() + HTML, png(60_000, 60_000), png(0, 1), jpeg()[:-2], jpeg(40_000, 40_000), jpeg(0, 9),
+        make_png_header()[:-1], make_png_header() + HTML, make_png_header(60_000, 60_000), make_png_header(0, 1), jpeg()[:-2], jpeg(40_000, 40_000), jpeg(0, 9),
         b"\xff\xd8\xff\xd9", b"\xff\xd8\xff\xe0\x00\x00" + jpeg()[8:], b"PK\x03\x04", b"GIF89a", b"MZ",
     ],
 )  # fmt: skip

@@ -26,14 +26,16 @@ from portal.sending import drafts
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import mailbox
 from portal.signoffs.rounds.closing import close_round
+from tests.support.actors import anonymous_actor
 from tests.support.arguments import countersigning_arguments
+from tests.support.queued_mail import find_last
+from tests.support.rows import execute
 from tests.support.scenarios.link_signer import read_secrets
 from tests.support.scenarios.office import LETTER
 from tests.support.scenarios.signers_page import enter_signers
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import JANE, Visitor, execute, find_last
+from tests.support.sending.link_visitor import JANE, Visitor
 from tests.support.sending.review_page import click
-from tests.support.signoffs.requests import anonymous_actor
 
 LINE = f"Acme Inc., Jane Smyth, {JANE}"
 

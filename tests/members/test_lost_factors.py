@@ -13,7 +13,7 @@ from portal.identity.login.service import sign_in
 from portal.identity.sessions import SessionGrant, load_session
 from portal.members.accounts import reset_person_factors
 from tests.support.actors import make_actor
-from tests.support.members.factories import PASSWORD, give_seat, make_member, make_person
+from tests.support.factories import PASSWORD, give_seat, make_member, make_person
 from tests.support.sessions import ensure_authenticator, start_test_session
 
 

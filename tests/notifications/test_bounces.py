@@ -16,8 +16,8 @@ from portal.notifications.delivery import deliver_due
 from portal.notifications.models import MessageState
 from portal.notifications.smtp.transport import SmtpMailer
 from tests.support.actors import make_actor
-from tests.support.scenarios.bounce_reports import make_report, with_date
-from tests.support.scenarios.mail_queue import AT, enqueue_mail, list_message_rows, use_backend
+from tests.support.notifications.bounce_reports import make_report, with_date
+from tests.support.notifications.queue import AT, enqueue_mail, list_message_rows, use_backend
 
 
 def send_message(key="k", to="aya@mizuki.example"):

@@ -23,8 +23,8 @@ from portal.notifications.mailer import Branding, Mailer, TemporaryMailError
 from portal.notifications.models import Message
 from portal.notifications.outbox import ATTACHMENTS_KEY, MailAttachment
 from tests.support.app import create_test_app
+from tests.support.notifications.queue import GraphBackend
 from tests.support.pages import Browser
-from tests.support.scenarios.mail_queue import GraphBackend
 
 AT = datetime(2026, 12, 1, tzinfo=UTC)
 BASE_URL = "https://portal.alliance.example"

@@ -20,7 +20,7 @@ from portal.notifications.mailer import PermanentMailError, TemporaryMailError
 from portal.notifications.models import MessageState
 from portal.notifications.smtp import transport
 from portal.notifications.smtp.transport import SmtpMailer
-from tests.support.scenarios.mail_queue import (
+from tests.support.notifications.queue import (
     AT,
     CONTEXT,
     Backend,

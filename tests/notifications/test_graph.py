@@ -33,10 +33,9 @@ from portal.ops.monitoring import checks
 from portal.ops.settings import store
 from tests.support.app import create_test_app
 from tests.support.databases import stamp_revision
-from tests.support.members.factories import ASSOCIATION
+from tests.support.factories import ASSOCIATION, add_staff
 from tests.support.microsoft import use_microsoft
-from tests.support.scenarios.mail_queue import list_message_rows
-from tests.support.staff import add_staff
+from tests.support.notifications.queue import list_message_rows
 
 CALLBACK = "https://portal.example/callback"
 VERIFIER = "v" * 50

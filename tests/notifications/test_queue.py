@@ -17,16 +17,18 @@ from portal.notifications.mailer import MailFailure, MailServerError, UnknownOut
 from portal.notifications.queue_status import MAX_PAUSE, get_queue_status, resume_queue
 from portal.ops.monitoring.health import _check_mail
 from portal.signoffs.requests.codes import CODE_LIFETIME
-from tests.support.notifications.queue import add_code, add_many, after
-from tests.support.notifications.relay import HANG_UP
-from tests.support.scenarios.mail_queue import (
+from tests.support.notifications.queue import (
     AT,
     Backend,
     GraphBackend,
+    add_code,
+    add_many,
+    after,
     enqueue_mail,
     list_message_rows,
     use_backend,
 )
+from tests.support.notifications.relay import HANG_UP
 
 pytestmark = pytest.mark.both_databases
 

@@ -18,11 +18,10 @@ from portal.notifications.models import MessageState
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.links import open_link
 from portal.wiring.mail import is_email_relevant, reissue_email
-from tests.support.actors import make_actor
-from tests.support.dismissal import dismiss_requests
-from tests.support.notifications.failed_emails import execute, fail
-from tests.support.scenarios.mail_queue import enqueue_mail, list_message_rows
-from tests.support.signoffs.requests import anonymous_actor, get_code, latest_token, manage, send_request
+from tests.support.actors import anonymous_actor, make_actor
+from tests.support.notifications.queue import enqueue_mail, fail, list_message_rows
+from tests.support.rows import execute
+from tests.support.signoffs.requests import dismiss_requests, get_code, latest_token, manage, send_request
 
 POLICY = resend.ResendPolicy(is_email_relevant, reissue_email)
 

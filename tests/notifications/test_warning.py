@@ -15,8 +15,8 @@ from portal.notifications.failures import warning
 from portal.notifications.models import Message
 from portal.web.hooks import EXTENSION_KEY
 from tests.support.actors import make_actor
-from tests.support.notifications.failed_emails import execute, fail
-from tests.support.scenarios.mail_queue import Backend, use_backend
+from tests.support.notifications.queue import Backend, fail, use_backend
+from tests.support.rows import execute
 
 pytestmark = pytest.mark.variation
 

@@ -9,7 +9,7 @@ from portal.notifications import mailer, outbox
 from portal.notifications.delivery import deliver_due
 from portal.sending.review import check_review
 from portal.signoffs.rounds.terms import RoundTerms
-from tests.support.sending.mail_server import enter_server, run_worker
+from tests.support.notifications.queue import deliver_all, enter_server
 from tests.support.servers import free_port
 
 BASE_URL = "https://letters.ha.example"
@@ -25,9 +25,9 @@ def test_every_signer_gets_one_request_after_a_server_is_entered(app, office, re
 
     later = office.staff.at + timedelta(days=6)
     enter_server(app, free_port())  # Entering a wrong port first loses no email.
-    run_worker(later)
+    deliver_all(later)
     enter_server(app, relay.port)
-    run_worker(later + timedelta(minutes=1))
+    deliver_all(later + timedelta(minutes=1))
     assert sorted(relay.recipients) == ["jane@acme.example", "yamada@aozora.example"]
     assert set(office.column("SELECT state FROM message")) == {"sent"}
 
@@ -39,7 +39,7 @@ def test_expired_requests_invitations_and_codes_are_not_sent(app, office, relay)
         fields = {"key": template, "to": "kim@acme.example", "language": "en", "template": template}
         db.run(outbox.enqueue_message, office.staff, **fields, context=expiry)
     enter_server(app, relay.port)
-    run_worker(office.staff.at + timedelta(days=8))
+    deliver_all(office.staff.at + timedelta(days=8))
     assert relay.recipients == []
     assert office.column("SELECT last_error FROM message") == [outbox.EXPIRED] * 4
 

@@ -13,7 +13,7 @@ from portal.notifications.leases import has_due_message
 from portal.notifications.mailer import TemporaryMailError
 from portal.notifications.models import MessageState
 from portal.notifications.smtp.transport import SmtpMailer
-from tests.support.scenarios.mail_queue import AT, Backend, enqueue_mail, list_message_rows, use_backend
+from tests.support.notifications.queue import AT, Backend, enqueue_mail, list_message_rows, use_backend
 
 pytestmark = pytest.mark.both_databases
 

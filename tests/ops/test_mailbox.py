@@ -17,11 +17,11 @@ from portal.ops import alerts, mailbox
 from portal.ops.system.records import get_records
 from portal.worker import make_worker
 from tests.support.dovecot import PASSWORD, Dovecot
+from tests.support.notifications.bounce_reports import make_report, with_date
+from tests.support.notifications.queue import deliver_all, enter_server
 from tests.support.ops.settings_pages import ACCOUNT, get_current
-from tests.support.scenarios.bounce_reports import make_report, with_date
 from tests.support.scenarios.status_page import ACME, AOZORA, Status
 from tests.support.sending.link_visitor import JANE, YAMADA
-from tests.support.sending.mail_server import enter_server, run_worker
 from tests.support.servers import free_port
 
 UNCHECKED = "Bounces are not being checked"
@@ -43,7 +43,7 @@ def installation(app, office, relay, dovecot):
     """An installation that has sent two requests and then turned on bounce checking."""
     enter_server(app, relay.port)
     office.send()
-    run_worker(datetime.now(UTC))
+    deliver_all(datetime.now(UTC))
     assert UNCHECKED in Status(app, office).text
     enter_server(app, relay.port, RENSHO_MAIL_PASSWORD=PASSWORD, RENSHO_MAIL_IMAP=f"localhost:{dovecot.port}")
     return app.extensions["rensho-installation"]

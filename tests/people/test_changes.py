@@ -25,10 +25,10 @@ from portal.privacy.erasure import preview_erasure
 from portal.signoffs.requests import service as requests
 from portal.signoffs.voiding.service import review_approvals
 from tests.support.people.changes import KANA, RIN, change, edit, entries, make_kana_contact, post_form
-from tests.support.scenarios.renames import run_jobs
+from tests.support.rows import update
 from tests.support.sessions import client_for
-from tests.support.signoffs.mailbox import update
 from tests.support.signoffs.requests import EMAIL, client_with, latest_token, send_request, start_code_session
+from tests.support.worker import run_jobs
 
 
 def colleagues(scenario):

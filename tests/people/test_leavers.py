@@ -27,11 +27,11 @@ from portal.works.submissions.service import submit_list
 from tests.support.actors import make_actor
 from tests.support.audit import readers
 from tests.support.audit.contents import extract_text, read_emails
+from tests.support.factories import configure
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.office import LETTER
 from tests.support.scenarios.replacement import ACME, KANA, RIN, Replacement
 from tests.support.sessions import client_for
-from tests.support.signoffs.requests import configure
 
 
 @pytest.fixture

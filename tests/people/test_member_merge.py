@@ -609,7 +609,7 @@ def test_unauthorized_roles_cannot_preview_or_merge_members(scenario, role):
 @pytest.mark.both_databases
 def test_concurrent_vote_opening_and_merge_are_serialized(scenario):
     """Either the duplicate is on the roll and the merge is rejected, or the roll omits the duplicate."""
-    from tests.support.scenarios.races import Meeting, together
+    from tests.support.races import Meeting, together
 
     digest = preview(scenario).digest
     with Meeting(2, patience=0.3).held():

@@ -12,7 +12,7 @@ from portal.identity.people.service import create_person
 from portal.members.registry.service import set_association
 from portal.members.seats.service import add_seat
 from tests.support.app import create_test_app
-from tests.support.members.factories import ASSOCIATION, PASSWORD, make_member
+from tests.support.factories import ASSOCIATION, PASSWORD, make_member
 from tests.support.pages import Browser
 from tests.support.sessions import restore_step_up
 

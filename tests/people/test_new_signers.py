@@ -28,13 +28,14 @@ from portal.signoffs.requests.link_holders import find_link_holders
 from portal.signoffs.requests.outdated_signers import settle_outdated_signers
 from portal.signoffs.rounds.closing import cancel_round
 from tests.support.correspondence.issued_letter import issue_or_restore
+from tests.support.factories import configure
 from tests.support.people.changes import KANA, RIN, change, edit, make_kana_contact, post_form
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.office import LETTER, Office
-from tests.support.scenarios.renames import run_jobs
 from tests.support.scenarios.replacement import Replacement
 from tests.support.sessions import client_for
-from tests.support.signoffs.requests import configure, latest_token, send_request
+from tests.support.signoffs.requests import latest_token, send_request
+from tests.support.worker import run_jobs
 
 SAM = CompanyPerson("sam@company.example", "Sam Ito")
 ANY_VERSION = SimpleNamespace(require=lambda _old: None)

@@ -18,9 +18,9 @@ from portal.signoffs.requests.holders import list_held_cases
 from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.signed_works.earlier_lists import _may_read
 from tests.support.actors import make_actor
-from tests.support.dismissal import dismiss_requests
+from tests.support.factories import configure
 from tests.support.scenarios.replacement import KANA, RIN, Replacement, run_replacement_jobs
-from tests.support.signoffs.requests import configure, latest_token
+from tests.support.signoffs.requests import dismiss_requests, latest_token
 
 PAGES = [
     "make_signer",

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from portal.rehearsal import runner
 from portal.worker import make_worker
-from tests.support.cli.runner import run_command
+from tests.support.cli import run_command
 
 EDITIONS = ("addressee", "public")
 ALL_FILES = {

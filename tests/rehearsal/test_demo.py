@@ -33,8 +33,8 @@ from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.tally import get_tally, get_verdict
 from portal.tasks.service import list_unseen_tasks
 from portal.works.submissions.latest import get_latest_submission
-from tests.support.actors import make_actor
-from tests.support.rehearsal.accounts import NON_DEMO_PASSWORD, create_account, now
+from tests.support.actors import make_actor, system_now
+from tests.support.factories import NON_DEMO_PASSWORD, make_demo_account
 
 EXAMPLE_MEMBERS = tomllib.loads((EXAMPLE / "association.toml").read_text(encoding="utf-8"))["member"]
 
@@ -158,7 +158,7 @@ def test_demo_vote_and_invitations_are_open_and_each_member_is_in_its_configured
 def add_association() -> None:
     db.run(
         set_association,
-        now(),
+        system_now(),
         names={"en": "Harbour Guild", "ja": "港組合"},
         code="HG",
         address={"en": ["1 Quay Street"], "ja": ["港町1"]},
@@ -167,28 +167,28 @@ def add_association() -> None:
 
 
 def add_invitation() -> None:
-    db.run(create_first_administrator, now(), email="real@association.example", name="Real Admin")
+    db.run(create_first_administrator, system_now(), email="real@association.example", name="Real Admin")
 
 
 def add_user() -> None:
-    create_account("real@association.example", password=NON_DEMO_PASSWORD, demo_authenticator=False)
+    make_demo_account("real@association.example", password=NON_DEMO_PASSWORD, demo_authenticator=False)
 
 
 def add_user_with_a_demo_address() -> None:
-    create_account(demo.STAFF_EMAIL, password=NON_DEMO_PASSWORD, demo_authenticator=False)
+    make_demo_account(demo.STAFF_EMAIL, password=NON_DEMO_PASSWORD, demo_authenticator=False)
 
 
 def add_disabled_user() -> None:
-    person_id = create_account(
+    person_id = make_demo_account(
         "real@association.example", password=NON_DEMO_PASSWORD, demo_authenticator=False
     )
-    db.run(disable_account, now(), person_id=person_id)
+    db.run(disable_account, system_now(), person_id=person_id)
 
 
 def add_user_then_demo_account() -> None:
     """Reproduce a real installation to which an earlier version added the demo."""
     add_user()
-    create_account(demo.STAFF_EMAIL)
+    make_demo_account(demo.STAFF_EMAIL)
 
 
 @pytest.mark.integration
@@ -222,7 +222,7 @@ def test_demo_is_rejected_on_a_real_installation_and_changes_nothing(
     ids=["password", "authenticator"],
 )
 def test_a_demo_is_still_recognised_after_a_visitor_changed_it(installation: Installation, database, change):
-    create_account(demo.STAFF_EMAIL, **change)
+    make_demo_account(demo.STAFF_EMAIL, **change)
     add_user()
     before = count_rows(database)
     assert "/sign-in" in demo.ensure_demo_data(datetime.now(UTC), installation)[0]
@@ -232,18 +232,18 @@ def test_a_demo_is_still_recognised_after_a_visitor_changed_it(installation: Ins
 @pytest.mark.variation
 def test_demo_account_warning_names_enabled_accounts_with_the_published_password(installation: Installation):
     add_user_with_a_demo_address()
-    assert demo.check_demo_accounts(now()) is None
+    assert demo.check_demo_accounts(system_now()) is None
 
-    create_account(demo.FEATURED_EMAILS[0], password=NON_DEMO_PASSWORD)
+    make_demo_account(demo.FEATURED_EMAILS[0], password=NON_DEMO_PASSWORD)
     exposed = {
-        demo.OFFICER_EMAIL: create_account(demo.OFFICER_EMAIL, demo_authenticator=False),
-        "renamed@alliance.example": create_account("renamed@alliance.example"),
+        demo.OFFICER_EMAIL: make_demo_account(demo.OFFICER_EMAIL, demo_authenticator=False),
+        "renamed@alliance.example": make_demo_account("renamed@alliance.example"),
     }
-    warning = demo.check_demo_accounts(now())
+    warning = demo.check_demo_accounts(system_now())
     assert warning.params["emails"] == ", ".join(exposed)
     assert "use a publicly known password" in str(warning)
     assert all("rensho person disable EMAIL" in warning.render(language) for language in ("en", "ja"))
 
     for person_id in exposed.values():
-        db.run(disable_account, now(), person_id=person_id)
-    assert demo.check_demo_accounts(now()) is None
+        db.run(disable_account, system_now(), person_id=person_id)
+    assert demo.check_demo_accounts(system_now()) is None

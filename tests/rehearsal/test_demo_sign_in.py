@@ -28,10 +28,10 @@ from portal.rehearsal import demo, demo_letter, scenario
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.closing import close_round
 from tests.support import html_checks
-from tests.support.actors import make_actor
+from tests.support.actors import make_actor, system_now
 from tests.support.app import submit
 from tests.support.client import Browser
-from tests.support.rehearsal.accounts import NON_DEMO_PASSWORD, create_account, now
+from tests.support.factories import NON_DEMO_PASSWORD, make_demo_account
 from tests.support.rows import insert
 from tests.support.sessions import client_for
 from tests.support.stubs import replace_function
@@ -79,7 +79,7 @@ def read_form(html: str, field: str) -> dict[str, str]:
 def load_session(client: FlaskClient) -> SessionView | None:
     with client.session_transaction() as cookie:
         token = cookie.get("_user_id", "")
-    return db.read(lambda session, actor: sessions.load_session(session, token, actor.at), now())
+    return db.read(lambda session, actor: sessions.load_session(session, token, actor.at), system_now())
 
 
 def find_exposed(app: Flask, **request: Any) -> set[str]:
@@ -121,20 +121,20 @@ def find_exposed(app: Flask, **request: Any) -> set[str]:
     ],
 )
 def test_settings_decide_which_local_only_pages_and_links_exist(app, changes, expected):
-    create_account(demo.STAFF_EMAIL)
+    make_demo_account(demo.STAFF_EMAIL)
     change_settings(app, **changes)
     assert find_exposed(app, base_url=app.extensions["rensho-settings"].base_url) == expected
 
 
 @pytest.mark.integration
 def test_forwarded_requests_cannot_reach_the_inbox_or_demo_sign_in(app):
-    create_account(demo.STAFF_EMAIL)
+    make_demo_account(demo.STAFF_EMAIL)
     exposed = {name: find_exposed(app, headers={name: "127.0.0.1"}) for name in FORWARDING_HEADERS}
     assert exposed == {name: set() for name in FORWARDING_HEADERS}
 
 
 def test_remote_requests_cannot_reach_the_inbox_or_demo_sign_in(app):
-    create_account(demo.STAFF_EMAIL)
+    make_demo_account(demo.STAFF_EMAIL)
     assert find_exposed(app, environ_overrides={"REMOTE_ADDR": "192.0.2.7"}) == set()
 
 
@@ -147,7 +147,7 @@ def test_inbox_explains_that_mail_goes_to_the_server(app):
 
 @pytest.mark.variation
 def test_demo_sign_in_needs_a_csrf_token(app):
-    create_account(demo.STAFF_EMAIL)
+    make_demo_account(demo.STAFF_EMAIL)
     client = app.test_client()
     assert client.post("/sign-in/demo", data={"user": demo.STAFF_EMAIL}).status_code == 400
     assert load_session(client) is None
@@ -155,11 +155,11 @@ def test_demo_sign_in_needs_a_csrf_token(app):
 
 @pytest.mark.variation
 def test_only_the_listed_demo_accounts_can_be_used(app):
-    create_account(demo.STAFF_EMAIL, demo_authenticator=False)  # a real user with the same address
-    create_account(demo.OFFICER_EMAIL, password=NON_DEMO_PASSWORD)
-    db.run(disable_account, now(), person_id=create_account(demo.FEATURED_EMAILS[0]))
-    create_account(demo.FEATURED_EMAILS[1])
-    create_account("iris@alliance.example")  # a demo account without a button
+    make_demo_account(demo.STAFF_EMAIL, demo_authenticator=False)  # a real user with the same address
+    make_demo_account(demo.OFFICER_EMAIL, password=NON_DEMO_PASSWORD)
+    db.run(disable_account, system_now(), person_id=make_demo_account(demo.FEATURED_EMAILS[0]))
+    make_demo_account(demo.FEATURED_EMAILS[1])
+    make_demo_account("iris@alliance.example")  # a demo account without a button
     client = app.test_client()
     assert list_buttons(client.get("/sign-in").text) == [demo.FEATURED_EMAILS[1]]
     for email in (*USERS[:3], "iris@alliance.example", "nobody@alliance.example", ""):
@@ -168,15 +168,15 @@ def test_only_the_listed_demo_accounts_can_be_used(app):
 
 
 def test_no_demo_code_is_issued_for_a_real_authenticator(database):
-    person_id = create_account("real@association.example", demo_authenticator=False)
+    person_id = make_demo_account("real@association.example", demo_authenticator=False)
     with pytest.raises(NotFound):
-        db.run(issue_demo_code, now(), person_id=person_id)
+        db.run(issue_demo_code, system_now(), person_id=person_id)
 
 
 @pytest.mark.integration
 def test_switching_demo_users_quickly_is_not_rate_limited(app):
     for email in USERS[:2]:
-        create_account(email)
+        make_demo_account(email)
     client = app.test_client()
     for email in USERS[:2] * 7:  # more than the codes in one time window and the five free attempts
         assert click_button(client, email).status_code == 303
@@ -187,7 +187,7 @@ def test_switching_demo_users_quickly_is_not_rate_limited(app):
 
 @pytest.mark.variation
 def test_demo_sign_in_fails_if_the_authenticator_code_is_wrong(app, monkeypatch):
-    create_account(demo.STAFF_EMAIL)
+    make_demo_account(demo.STAFF_EMAIL)
     replace_function(monkeypatch, issue_demo_code, lambda *_args, **_kwargs: "wrong")
     client = app.test_client()
     assert click_button(client, demo.STAFF_EMAIL).status_code == 422
@@ -197,7 +197,7 @@ def test_demo_sign_in_fails_if_the_authenticator_code_is_wrong(app, monkeypatch)
 @pytest.mark.variation
 @pytest.mark.parametrize(("target", "expected"), [("/account", "/account"), ("//other.example/", "/")])
 def test_demo_sign_in_keeps_the_language_and_redirects_only_to_local_paths(app, target, expected):
-    create_account(demo.STAFF_EMAIL)
+    make_demo_account(demo.STAFF_EMAIL)
     client = app.test_client()
     assert click_button(client, demo.STAFF_EMAIL, next=target).location == expected
     assert html_checks.page(client.get("/account").text).get("lang") == "en"
@@ -205,7 +205,7 @@ def test_demo_sign_in_keeps_the_language_and_redirects_only_to_local_paths(app, 
 
 @pytest.mark.variation
 def test_demo_sign_in_restores_a_form_sent_after_the_session_expired(app):
-    create_account(demo.STAFF_EMAIL)
+    make_demo_account(demo.STAFF_EMAIL)
     client = app.test_client()
     expired_page = submit(client, "/account", on="/help", name="Typed Name")
     assert expired_page.status_code == 401
@@ -217,8 +217,8 @@ def test_demo_sign_in_restores_a_form_sent_after_the_session_expired(app):
 
 @pytest.mark.variation
 def test_demo_password_is_prefilled_only_for_local_requests_after_demo_sign_in(app):
-    person_id = create_account(demo.STAFF_EMAIL)
-    create_account(demo.OFFICER_EMAIL)
+    person_id = make_demo_account(demo.STAFF_EMAIL)
+    make_demo_account(demo.OFFICER_EMAIL)
     client = app.test_client()
     click_button(client, demo.STAFF_EMAIL)
     # With two sessions, the account page has a form that ends the other one after an identity check.
@@ -233,7 +233,7 @@ def test_demo_password_is_prefilled_only_for_local_requests_after_demo_sign_in(a
 
 
 def test_step_up_form_links_to_the_demo_codes_only_for_local_requests(app):
-    create_account(demo.STAFF_EMAIL)
+    make_demo_account(demo.STAFF_EMAIL)
     client = app.test_client()
     click_button(client, demo.STAFF_EMAIL)
     assert 'href="/inbox/authenticator"' in client.get("/account").text
@@ -243,7 +243,7 @@ def test_step_up_form_links_to_the_demo_codes_only_for_local_requests(app):
 def act_as(email: str) -> Actor:
     seats = db.read(
         lambda session, _actor: list_person_seats(session, find_person(session, email).id),
-        now(),
+        system_now(),
     )
     return scenario.actor_for_seat(seats[0], datetime.now(UTC))
 
@@ -270,13 +270,13 @@ def test_demo_visitor_approves_countersigns_and_issues_without_typing_credential
     confirm(demo.OFFICER_EMAIL, f"/rounds/{vote.id}/issue", page=f"/rounds/{vote.id}")
 
     step_ups = sa.select(db.Base.metadata.tables["proof"].c.factors)
-    recorded = db.read(lambda session, _actor: session.scalars(step_ups).all(), now())
+    recorded = db.read(lambda session, _actor: session.scalars(step_ups).all(), system_now())
     assert [[factor["kind"] for factor in factors] for factors in recorded] == [["password"]] * 2
 
 
 @pytest.mark.parametrize(("is_demo", "expected"), [(True, "/"), (False, "/sign-in")])
 def test_signing_out_leads_to_the_front_page_only_in_a_demo(app, is_demo, expected):
-    client = client_for(app, create_account(demo.STAFF_EMAIL))
+    client = client_for(app, make_demo_account(demo.STAFF_EMAIL))
     change_settings(app, demo=is_demo)
     assert submit(client, "/sign-out", on="/help").location == expected
 
@@ -351,7 +351,7 @@ def test_demo_visitor_signs_then_countersigns_and_downloads_the_same_letter(app)
 @pytest.mark.variation
 def test_sign_in_page_offers_single_sign_on_only_if_a_provider_is_enabled(app):
     offered = []
-    for disabled_at in (now().at, None):
+    for disabled_at in (system_now().at, None):
         with db.transaction() as session:
             insert(session, "oidc_provider", disabled_at=disabled_at)
         offered.append("company account" in app.test_client().get("/sign-in").text)

@@ -10,8 +10,8 @@ from portal.help.guide_builder import read_pdf_identifier
 from portal.letters.pdf.labels import REHEARSAL_STAMP
 from portal.rehearsal import example_letters
 from portal.rehearsal.inputs import load_example_association
-from tests.support.generated_pdfs import assert_current_at_release
 from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.repository import assert_current_at_release
 
 NAMES = load_example_association()["association"]["names"]
 LAW = {

@@ -29,7 +29,7 @@ from tests.rehearsal.files import (
     verify_offline,
     write_inputs,
 )
-from tests.support.cli.runner import run_command
+from tests.support.cli import run_command
 from tests.support.pdf.poppler import require_program
 from tests.support.verification import verify_bytes
 

@@ -17,10 +17,12 @@ from portal.notifications.models import Message
 from portal.sending.drafts import save_signers
 from portal.sending.signers import read_signer_table
 from tests.support.app import client_of
-from tests.support.scenarios.mail_queue import enqueue_mail
+from tests.support.notifications.queue import enqueue_mail
+from tests.support.queued_mail import read_mail
+from tests.support.rows import execute
 from tests.support.scenarios.office import LINES
 from tests.support.scenarios.shared_draft import read_form
-from tests.support.sending.link_visitor import JANE, Visitor, execute, read_mail
+from tests.support.sending.link_visitor import JANE, Visitor
 
 pytestmark = pytest.mark.variation
 

@@ -7,7 +7,8 @@ import pytest
 
 from portal import db
 from portal.signoffs.rounds.closing import cancel_round
-from tests.support.sending.link_visitor import JANE, Visitor, find_last
+from tests.support.queued_mail import find_last
+from tests.support.sending.link_visitor import JANE, Visitor
 from tests.support.sending.review_page import open_review, press
 
 

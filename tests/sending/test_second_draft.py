@@ -13,9 +13,11 @@ from portal.drafting.discussion import comments
 from portal.drafting.visibility import Audience
 from tests.support.app import client_of, submit
 from tests.support.drafting.word_editor import WordSimulator
+from tests.support.factories import configure
+from tests.support.queued_mail import read_mail
+from tests.support.rows import execute
 from tests.support.scenarios.shared_draft import read_form
-from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, circulate, execute, read_mail
-from tests.support.signoffs.requests import configure
+from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, circulate
 
 ONLY_ACME = f"ACME, Jane Smith, {JANE}"
 

@@ -8,8 +8,9 @@ from portal.core.permissions import Role
 from portal.sending.service import circulate_letter
 from portal.sending.signers import read_signer_table
 from tests.support.arguments import circulation_arguments
+from tests.support.queued_mail import read_mail
 from tests.support.scenarios.office import LINES
-from tests.support.sending.link_visitor import JANE, read_mail
+from tests.support.sending.link_visitor import JANE
 
 MESSAGE = "Please look at the fees."
 

@@ -27,12 +27,13 @@ from portal.signoffs.requests.links import open_link
 from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.requests.service import request_signature
 from portal.signoffs.rounds.extension import extend_round
-from tests.support.scenarios.office import LETTER
+from tests.support.actors import anonymous_actor, proven_invitee
+from tests.support.factories import PASSWORD, configure
+from tests.support.queued_mail import find_last, read_mail
+from tests.support.scenarios.office import ACME, LETTER, add_second_staff
 from tests.support.scenarios.status_page import Status
-from tests.support.sending.link_visitor import JANE, Visitor, find_last, read_mail
+from tests.support.sending.link_visitor import JANE, Visitor
 from tests.support.sending.review_page import click, open_review
-from tests.support.sending.staff_colleague import ACME, add_colleague
-from tests.support.signoffs.requests import PASSWORD, anonymous_actor, configure, proven_invitee
 
 KAI = "kai@acme.example"
 
@@ -68,7 +69,7 @@ def test_forms_warn_only_if_nobody_can_confirm(office_site, office, level, has_c
     configure(assurance=level)
     vote = office.send()
     if has_colleague:
-        add_colleague(office)
+        add_second_staff(office)
     office.edit("fees as", "fees, as")
     client = office_site.client(office.staff)
     urls = client.application.url_map.bind("")

@@ -23,10 +23,10 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.dto import ReceiptView
 from portal.signoffs.tally import current_signoffs, get_tally
 from tests.support.actors import make_actor
-from tests.support.members.factories import PDF as DOCUMENT
-from tests.support.members.factories import STORE, make_basis
+from tests.support.members.authority import PDF as DOCUMENT
+from tests.support.members.authority import STORE, make_basis
+from tests.support.races import run_concurrently
 from tests.support.scenario import AT, BOTH_LEVELS, STRICT
-from tests.support.scenarios.races import run_concurrently
 
 
 @pytest.fixture

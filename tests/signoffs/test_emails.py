@@ -15,9 +15,9 @@ from portal.notifications.models import Message
 from portal.signoffs.answers.reservations import answer_reservation
 from portal.signoffs.countersigning.service import return_letter_to_drafting
 from portal.signoffs.rounds.closing import cancel_round, close_due_rounds
+from tests.support.notifications.queue import MAIL
 from tests.support.scenario import DEADLINE
 from tests.support.scenarios.corrections import amend, submit_objection
-from tests.support.signoffs.email_samples import MAIL
 
 TEMPLATES = {
     "opened", "request", "receipt", "reserved", "answered", "countersign", "quorum_lost",

@@ -59,6 +59,8 @@ from portal.works.submissions.review import return_submission
 from portal.works.submissions.service import get_submission_scope
 from tests.support.app import client_of
 from tests.support.arguments import circulation_arguments, make_offline_entry, make_submitted
+from tests.support.drafting.discussion import get_passage, post_comment, set_sharing
+from tests.support.installations import MemoryFileStore
 from tests.support.refusals import find_unrefused
 from tests.support.scenario import (
     AT,
@@ -69,9 +71,8 @@ from tests.support.scenario import (
     make_submission,
 )
 from tests.support.scenarios import corrections, offline_answers
-from tests.support.scenarios.comments import get_passage, post_comment, set_sharing
-from tests.support.scenarios.offline_answers import MemoryFileStore, add_user, record_answer
-from tests.support.scenarios.renames import rename_company
+from tests.support.scenarios.offline_answers import add_user, record_answer
+from tests.support.signoffs.rounds import rename_company
 from tests.support.works.sample_lists import WorksScenario
 
 OTHER_DIGEST = "sha256:" + "0" * 64

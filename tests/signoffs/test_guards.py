@@ -15,11 +15,11 @@ from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.rounds import closing, reminders
 from portal.signoffs.rounds.extension import restrict_visibility
 from portal.signoffs.sign_on import supporters
+from tests.support.factories import configure
 from tests.support.scenario import STRICT, make_answer
 from tests.support.scenarios import offline_answers
 from tests.support.scenarios.corrections import add_comma, amend, submit_objection
-from tests.support.scenarios.renames import rename_signer
-from tests.support.signoffs.requests import configure
+from tests.support.signoffs.rounds import rename_signer
 
 OUTDATED = "0" * 64
 

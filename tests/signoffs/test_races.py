@@ -25,8 +25,8 @@ from portal.signoffs.rounds import freezing
 from portal.signoffs.rounds.closing import cancel_round, close_round, close_round_if_due
 from portal.signoffs.rounds.queries import build_round_view
 from tests.support.databases import ON_POSTGRES
+from tests.support.races import _postgres_database, run_concurrently
 from tests.support.scenario import DEADLINE
-from tests.support.scenarios.races import _postgres_database, run_concurrently
 from tests.support.tiers import PATIENCE, SOAK
 
 pytestmark = [pytest.mark.both_databases, pytest.mark.scenario(count=9)]

@@ -23,11 +23,11 @@ from portal.status.last_contact import get_last_contacts
 from portal.status.progress import get_campaign_status
 from tests.support.app import create_test_app, submit
 from tests.support.databases import use_sqlite_copy
-from tests.support.read_confirmations import store_read_confirmation
+from tests.support.drafting.discussion import store_read_confirmation
+from tests.support.factories import configure
+from tests.support.rows import execute
 from tests.support.scenario import build_scenario
-from tests.support.sending.link_visitor import execute
 from tests.support.sessions import client_for
-from tests.support.signoffs.requests import configure
 
 NOW = datetime.now(UTC)
 DAY = timedelta(days=1)

@@ -23,11 +23,12 @@ from portal.signoffs.rounds.reminders import get_reminder_history, send_link
 from portal.status import company_table, filters, progress
 from portal.web.components.tables import parse_table_query
 from tests.bench.query_counter import count_queries
+from tests.support.factories import add_staff, configure
+from tests.support.queued_mail import read_mail
+from tests.support.rows import execute
 from tests.support.scenarios.office import LINES, Office
 from tests.support.scenarios.status_page import ACME, AOZORA, Status
-from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, circulate, execute, read_mail
-from tests.support.signoffs.requests import configure
-from tests.support.staff import add_staff
+from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, circulate
 
 
 def set_email_state(address, state):

@@ -14,12 +14,13 @@ from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.rounds.earlier_signers import list_earlier_signers
 from portal.signoffs.rounds.reminders import send_manual_reminders
 from portal.signoffs.signed_works.entries import list_entries
+from tests.support.actors import anonymous_actor
+from tests.support.queued_mail import read_mail
 from tests.support.scenario import CONSENTS
 from tests.support.scenarios.corrections import amend, confirm, propose_recipient, submit_objection
 from tests.support.scenarios.office import LINES
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import Visitor, read_mail, revise
-from tests.support.signoffs.requests import anonymous_actor
+from tests.support.sending.link_visitor import Visitor, revise
 
 pytestmark = pytest.mark.integration
 

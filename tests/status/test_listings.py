@@ -6,8 +6,7 @@ import pytest
 
 from portal.works.fields.work import WorkListing
 from tests.support.scenario import CONSENTS
-from tests.support.scenarios.exports import export_listings
-from tests.support.scenarios.works_lists import NEW, OLD, SECRET, share, submit
+from tests.support.scenarios.works_lists import NEW, OLD, SECRET, export_listings, share, submit
 
 pytestmark = [pytest.mark.variation, pytest.mark.scenario(now=True, stub_lists=False)]
 

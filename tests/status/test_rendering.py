@@ -14,9 +14,9 @@ from portal.signoffs.requests.service import request_comments
 from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.sign_on.links import open_link
 from tests.support.app import client_of
-from tests.support.rendering import assert_no_statements_while_rendering
 from tests.support.scenarios.corrections import amend
 from tests.support.sessions import restore_step_up
+from tests.support.statements import assert_no_statements_while_rendering
 
 pytestmark = [pytest.mark.integration, pytest.mark.scenario(officers=1, now=True, stub_lists=False)]
 

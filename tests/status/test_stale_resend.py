@@ -4,7 +4,8 @@ import pytest
 import sqlalchemy as sa
 
 from portal.signoffs.requests.models import SignatureRequest
-from tests.support.sending.link_visitor import circulate, execute
+from tests.support.rows import execute
+from tests.support.sending.link_visitor import circulate
 
 pytestmark = [pytest.mark.integration, pytest.mark.variation]
 

@@ -31,7 +31,7 @@ from tests.support.queued_mail import list_mail
 from tests.support.rows import insert
 from tests.support.scenario import CONSENTS
 from tests.support.scenario_snapshots import run_or_restore
-from tests.support.scenarios.renames import rename_company
+from tests.support.signoffs.rounds import rename_company
 
 PUBLIC = {**CONSENTS, "naming": "public", "listing": "withheld"}
 SIGNED = ("Signed", "Named publicly", "")

@@ -1,11 +1,13 @@
-"""Actors with a fresh step-up proof, for calling use cases directly."""
+"""Actors for calling use cases directly."""
 
 from dataclasses import replace
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
+from typing import Any
 
 import pytest
 
-from portal.core.actor import Actor, StepUpProof
+from portal.core.actor import Actor, StepUpProof, system_actor
+from portal.core.digest import hash_token
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 
@@ -39,3 +41,26 @@ def make_actor(
 def staff() -> Actor:
     """Return an actor with every staff role."""
     return make_actor(Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator)
+
+
+def system_now(**later) -> Actor:
+    """Return the system actor, now or the `timedelta` of *later* from now."""
+    return system_actor(datetime.now(UTC) + timedelta(**later))
+
+
+def anonymous_actor(**later):
+    """Return an anonymous actor, now or that much later."""
+    return replace(system_now(**later), roles=frozenset())
+
+
+def proven_invitee(token, **later):
+    """Return an anonymous actor who has entered the code for the invitation that *token* opens."""
+    return replace(anonymous_actor(**later), proven_invitation=hash_token(token))
+
+
+def make_anonymous_actor(at: datetime | None = None, **changes: Any) -> Actor:
+    """Return an anonymous actor."""
+    actor = replace(
+        system_actor(at or datetime.now(UTC)), roles=frozenset(), address="192.0.2.7", user_agent="test"
+    )
+    return replace(actor, **changes)

@@ -6,11 +6,13 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from urllib.parse import urldefrag, urljoin, urlsplit
 
+import pytest
 from flask import Flask
+from markupsafe import Markup
 from werkzeug.test import TestResponse
 
 from tests.support.html_checks import InvalidPage, ValidatingClient, links, page
-from tests.support.rendering import assert_no_statements_while_rendering
+from tests.support.statements import assert_no_statements_while_rendering
 from tests.support.tiers import SOAK
 
 _IDS = re.compile(r"[0-9a-f]{32}|[0-9]+|[A-Z]{2,6}-(?:R-)?[0-9]{4}-[0-9]{4}|(?<=/invitation/)[^/?]+")
@@ -18,6 +20,18 @@ _LIST_VARIANT = re.compile(r"(?<=[?&])(sort|purpose)=[^&]*")
 MAX_PAGES = 400
 MAX_SIMILAR_PAGES = 4
 """Number of pages to fetch among those whose URLs differ only in IDs."""
+CRAWL_PERSONAS = (
+    "anonymous",
+    "staff 1",
+    "member",
+    *(pytest.param(name, marks=pytest.mark.soak) for name in ("staff 2", "staff 3", "other")),
+)
+"""The personas that crawl every page. The access matrix follows every role's links in CI."""
+_PRIMARY = re.compile(r'<(a|button)\b[^>]* class="btn"[^>]*>(.*?)</\1>', re.DOTALL)
+_COLLAPSED = re.compile(
+    r"<details\b(?![^>]* open)[^>]*>.*?</details>|<span class=.if-other-answer.>.*?</span>", re.DOTALL
+)
+"""Closed sections, and the button that replaces "Approve and sign" when another answer is selected."""
 
 
 class SimilarUrlFilter:
@@ -116,3 +130,12 @@ def resolve_local_url(base: str, href: str) -> str:
     if parts.scheme != "http" or parts.netloc != "localhost":
         return ""
     return parts.path + (f"?{parts.query}" if parts.query else "")
+
+
+def select_personas(personas, name: str) -> list:
+    return [persona for key, persona in personas.items() if name in {key, key.split()[0]}]
+
+
+def list_primary_actions(html: str) -> list[str]:
+    """Return the distinct labels of the primary buttons outside collapsed sections."""
+    return sorted({Markup(label).striptags() for _tag, label in _PRIMARY.findall(_COLLAPSED.sub("", html))})

@@ -1,7 +1,9 @@
 """A small case for testing what each edition and member may see."""
 
 import json
+from collections.abc import Mapping
 from datetime import timedelta
+from typing import Any
 
 from portal import db
 from portal.core.permissions import Role
@@ -12,6 +14,7 @@ from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance import snapshot
 from portal.letters.preflight.service import check_round
+from portal.letters.record.disclosure import Effect, find_disclosures
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind
 from portal.rehearsal.scenario import submit_works_file
@@ -121,3 +124,16 @@ class Campaign:
     def read_as(self, n):
         """Return the signing page as the signatory of member *n* sees it."""
         return self.read(self.scenario.signatories[self.scenario.member_ids[n]], "/sign")
+
+
+def list_disclosed(full: Mapping[str, Any], edition: EditionKind) -> tuple[tuple[str, str], ...]:
+    """Return the distinct ``(part, term)`` pairs that *edition* must not show, without mere warnings."""
+    disclosures = (found for found in find_disclosures(full) if found.effect is not Effect.warns)
+    return tuple(dict.fromkeys((found.part, found.term) for found in disclosures if found.edition is edition))
+
+
+def mention(portal, name):
+    """Publish a revision whose English text ends with *name*."""
+    portal.scenario.publish(
+        change=lambda code, text: f"{text}\n\n{name if code == 'en' else '以上の通り'} agrees.\n"
+    )

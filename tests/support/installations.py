@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from portal.config.settings import Settings
+from portal.core.digest import digest_bytes
 from portal.letters.installation import Installation, open_installation
 from portal.notifications import delivery, mailer
 
@@ -45,3 +46,14 @@ def installation(tmp_path) -> Installation:
     opened = open_test_installation(tmp_path / "installation")
     mailer.configure_mailer(delivery.create_mailer(opened.settings))
     return opened
+
+
+class MemoryFileStore(dict):
+    """An in-memory file store."""
+
+    def put(self, data):
+        self[digest_bytes(data)] = data
+        return digest_bytes(data)
+
+    def get(self, digest):
+        return self[digest]

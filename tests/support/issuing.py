@@ -1,8 +1,19 @@
-"""Issue a countersigned letter without a browser."""
+"""Issue a letter without a browser."""
 
-from portal import db
+from datetime import timedelta
+
+import sqlalchemy as sa
+
+from portal import app, db
+from portal.evidence import service as evidence
+from portal.letters import service
 from portal.letters import service as letters
+from portal.letters.installation import Installation
+from portal.letters.issuance import service as issuance
+from portal.letters.models import Edition
 from portal.rehearsal.scenario import SEALING_DELAY, seal_letter
+from tests.support.arguments import countersigning_arguments
+from tests.support.scenario import AT
 
 
 def issue_letter(staff, letter_id, installation, worker):
@@ -10,3 +21,57 @@ def issue_letter(staff, letter_id, installation, worker):
     view = seal_letter(staff, letter_id, installation)
     worker.drain(staff.at + SEALING_DELAY)
     return db.read(letters.get_issue, staff, view.id)
+
+
+def sign_and_issue(scenario, installation, actor=None):
+    return db.run(
+        issuance.countersign_and_issue,
+        actor or scenario.officers[0],
+        round_id=scenario.round.id,
+        revision_digest=scenario.round.revision_digest,
+        frame_digest=scenario.round.frame_digest,
+        installation=installation,
+        **countersigning_arguments(accept_empty_annex=True),
+    )
+
+
+def issued(scenario, installation, days):
+    """Approve and issue the scenario's letter *days* after `AT`, and return the issue."""
+    scenario.open()
+    scenario.carry()
+    scenario.countersign()
+    actor = scenario.at(scenario.staff, AT + timedelta(days=days))
+    issue = db.run(
+        issuance.reserve_issue,
+        actor,
+        letter_id=scenario.letter_id,
+        installation=installation,
+        accept_empty_annex=True,
+    )
+    issuance.seal_issue(actor, issue_id=issue.id, installation=installation)
+    return db.read(service.get_issue, actor, issue.id)
+
+
+def list_edition_digests() -> list[str]:
+    """Return the digest of every edition's sealed PDF."""
+    return db.fetch(lambda session: list(session.scalars(sa.select(Edition.file_digest))))
+
+
+def carry_and_issue(scenario, installation: Installation) -> None:
+    """Approve, countersign, issue and seal the letter of the scenario's open round."""
+    for exhibit in db.read(evidence.list_exhibits, scenario.staff, campaign_id=scenario.campaign_id):
+        installation.files.put(str(exhibit.number).encode())  # The scenario stores only the digest.
+    scenario.carry(answers_checked=True)  # After a recovery, staff must confirm this.
+    scenario.countersign()
+    db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        installation=installation,
+        accept_empty_annex=True,
+        accept_restored=True,
+    )
+    worker = app.make_worker(installation)
+    worker._schedule = ()
+    while worker.run_once(scenario.staff.at):
+        pass

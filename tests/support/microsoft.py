@@ -27,16 +27,21 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from email.message import EmailMessage
 from html import escape
+from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qsl, quote, unquote_plus, urlencode, urlsplit
 
+import lxml.html
 import pytest
 from werkzeug import Request, Response
 from werkzeug.exceptions import HTTPException
 from werkzeug.serving import WSGIRequestHandler, make_server
 from werkzeug.utils import redirect
 
+from portal.core.ids import new_id
 from portal.lib.http_client import EgressPolicy
 
 MAX_REQUEST_BYTES = 4 * 1024 * 1024
@@ -489,3 +494,23 @@ def use_microsoft(monkeypatch: pytest.MonkeyPatch) -> Iterator[MicrosoftMock]:
 if __name__ == "__main__":  # python -m tests.support.microsoft URL MODULE ARGUMENT...
     _point_portal_at(sys.argv.pop(1), pytest.MonkeyPatch())
     runpy.run_module(sys.argv.pop(1), run_name="__main__")
+
+
+def store_delivery(folder: Path, delivery: Delivery) -> None:
+    """Graph takes only the HTML body, so the plain text is derived from that."""
+    mail, message = delivery.mail, EmailMessage()
+    message["To"], message["Subject"], message["Date"] = delivery.recipient, mail.subject, datetime.now(UTC)
+    message.set_content(_convert_to_text(mail.body))
+    message.add_alternative(mail.body, subtype="html")
+    for file in mail.attachments:
+        message.add_attachment(file.content, *file.content_type.split("/"), filename=file.name)
+    folder.mkdir(exist_ok=True)
+    (folder / f"graph-{new_id()}.eml").write_bytes(message.as_bytes())
+
+
+def _convert_to_text(markup: str) -> str:
+    """Put each piece of text on its own line, and each link's URL in place of its label."""
+    body = lxml.html.document_fromstring(markup).body
+    for link in body.xpath("//a[starts-with(@href, 'http')]"):
+        link.text = link.get("href")
+    return "\n".join(filter(None, map(str.strip, body.itertext())))

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from deploy.loopback import wait_until
-from tests.support.cli.runner import build_environment
+from tests.support.cli import build_environment
 from tests.support.programs import require_program
 from tests.support.servers import free_port
 

@@ -1,4 +1,4 @@
-"""Insert placeholder rows, for tests that need another package's rows to exist."""
+"""Insert placeholder rows and change stored ones, without the checks of the use cases."""
 
 from collections.abc import Mapping
 from datetime import UTC, date, datetime
@@ -8,6 +8,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.core.ids import new_id
 from portal.db import Base, Instant, Json
 
@@ -72,3 +73,12 @@ def _placeholder_value(column: sa.Column[Any]) -> Any:
     if isinstance(kind, sa.LargeBinary):
         return b"x"
     return new_id()[-(getattr(kind, "length", None) or 32) :]
+
+
+def execute(statement) -> None:
+    with db.transaction() as session:
+        session.execute(statement)
+
+
+def update(model: type, *where, **values: Any) -> None:
+    execute(sa.update(model).where(*where).values(**values))

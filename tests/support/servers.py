@@ -14,7 +14,7 @@ from pathlib import Path
 from playwright.sync_api import Browser, sync_playwright
 
 from portal.config.settings import ROOT
-from tests.support.cli.runner import build_environment
+from tests.support.cli import build_environment
 from tests.support.programs import CHROMIUM, chromium
 from tests.support.tiers import PATIENCE
 

@@ -4,7 +4,7 @@ import pytest
 import sqlalchemy as sa
 from jinja2 import DictLoader, Environment
 
-from tests.support.rendering import assert_no_statements_while_rendering
+from tests.support.statements import assert_no_statements_while_rendering
 
 
 def test_only_a_statement_from_a_template_fails_and_its_line_is_named():

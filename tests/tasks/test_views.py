@@ -19,8 +19,8 @@ from tests.support.actors import make_actor
 from tests.support.app import client_with_new_seat, submit
 from tests.support.html_checks import page, text_of
 from tests.support.rows import insert
+from tests.support.workbooks import build_xlsx
 from tests.support.works.sample_lists import MEMBER_ROLES, WorksScenario, make_works_scenario
-from tests.works.workbooks import build_xlsx
 
 LARGE_ROW_COUNT = SMALL_ROWS + 500
 

@@ -36,7 +36,7 @@ from portal.sending import service as sending
 from portal.signoffs import service as signoffs
 from portal.signoffs import signatures
 from portal.signoffs.receipts.pdf import render_receipt_pdf
-from tests.support.ops import fakes
+from tests.ops.settings import fakes  # That release's module.
 
 PASSWORD = "paper kites above the old canal"
 STAFF = {"name": "雲野 葵", "email": "staff@association.example"}

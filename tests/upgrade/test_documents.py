@@ -21,9 +21,9 @@ from portal.letters.verification.pdf_reader import SealedPdf
 from portal.signoffs.receipts import pdf
 from portal.signoffs.receipts.pdf import ReceiptLayout, render_receipt_pdf
 from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
-from tests.support.cli import runner
+from tests.support import cli
 from tests.support.pdf.poppler import extract_pdf_pages, extract_pdf_text, strip_whitespace
-from tests.support.upgrade.documents import read_receipt
+from tests.upgrade.documents import read_receipt
 from tests.upgrade.steps import BASELINES, run_command
 
 RECEIPT_KINDS = {
@@ -117,7 +117,7 @@ def test_receipt_verifies_if_zlib_output_differs(baseline, tmp_path, monkeypatch
         baseline.snapshot / "downloads" / "log.vkey",
         baseline.snapshot / "receipts" / "abstain.en.pdf",
     )
-    result = runner.run_command(tmp_path, "verify-receipt", "--key", key_path, pdf_path)
+    result = cli.run_command(tmp_path, "verify-receipt", "--key", key_path, pdf_path)
     assert (result.returncode, result.stdout.count("  ok ")) == (0, 5)
     forged = verify_receipt_pdf(data, {**proof, "text": {}}, vkey)
     assert (forged.is_valid, forged.finished) == (False, True)

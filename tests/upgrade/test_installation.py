@@ -16,7 +16,7 @@ from portal.core.ids import new_id
 from tests.support.client import CODE_PATTERN, LINK_PATTERN, ApiClient, Browser, find_in_outbox
 from tests.support.crawl import crawl
 from tests.support.sessions import client_for
-from tests.support.upgrade.documents import assert_registered
+from tests.upgrade.documents import assert_registered
 from tests.upgrade.steps import run_command, sign_in
 
 APPEND_ONLY = {"/log/entries": "position", "/messages": "id"}

@@ -10,7 +10,7 @@ import pytest
 from portal.letters.verification.pdf_reader import SealedPdf
 from portal.signoffs.receipts.layouts import v2 as layout_v2
 from tests.support.client import CODE_PATTERN, LINK_PATTERN, Browser
-from tests.support.upgrade.documents import assert_registered, read_receipt
+from tests.upgrade.documents import assert_registered, read_receipt
 from tests.upgrade.steps import approve, run_command, sign_in
 
 pytestmark = pytest.mark.parametrize("baseline", ["8d64eb5a"], indirect=True)

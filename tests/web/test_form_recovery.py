@@ -20,7 +20,7 @@ from portal.members.registry.service import set_association
 from portal.members.seats import service as seats_service
 from portal.members.seats.service import end_seat, list_person_seats, seat_for_session
 from portal.web.form_recovery import SavedForm, capture_form
-from tests.support.members.factories import ASSOCIATION, PASSWORD, make_member
+from tests.support.factories import ASSOCIATION, PASSWORD, make_member
 from tests.support.pages import Browser, PageValidator
 from tests.support.sessions import next_code
 

@@ -23,7 +23,7 @@ from portal.web import forms
 from portal.web.context import SecondFactorRequiredError, SignInRequiredError
 from portal.web.form_recovery import load_saved_form
 from tests.support.app import client_for, submit
-from tests.support.members.factories import ASSOCIATION, PASSWORD, make_member
+from tests.support.factories import ASSOCIATION, PASSWORD, make_member
 
 PATH = "/association/letterhead"
 

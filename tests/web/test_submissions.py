@@ -18,7 +18,7 @@ from portal.web.access import PUBLIC, get_endpoint_access
 from portal.web.submissions import guard, service
 from portal.web.submissions.models import FormSubmission
 from tests.support.app import client_with_new_seat
-from tests.support.association import create_association
+from tests.support.factories import create_association
 from tests.support.tiers import PATIENCE
 
 pytestmark = pytest.mark.both_databases

@@ -47,9 +47,9 @@ from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.review import return_submission, save_work_remark
 from tests.journeys.setup_steps import create_officer, load_brief_without_exhibits
 from tests.support.app import client_with_new_seat, create_test_app
-from tests.support.application.public_log import served
 from tests.support.databases import use_sqlite_copy
 from tests.support.html_checks import ValidatingClient, page, text_of
+from tests.support.log import served
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.rows import insert
 from tests.support.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario

@@ -14,8 +14,8 @@ from portal.works.formats.spreadsheet import read_works_file
 from portal.works.lists.uploads import discard_upload, save_upload
 from tests.support.app import client_with_new_seat, submit
 from tests.support.html_checks import page, text_of
+from tests.support.workbooks import build_xlsx
 from tests.support.works.sample_lists import MIST, ROCKET
-from tests.works.workbooks import build_xlsx
 
 
 def page_text(response) -> str:

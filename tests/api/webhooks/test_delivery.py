@@ -26,8 +26,8 @@ from portal.jobs.models import Job
 from portal.jobs.worker import Worker
 from portal.lib.http_client import EgressPolicy
 from tests.api.scenario import now, run_server
-from tests.support.api.webhooks import KEY, SYSTEM, Receiver, accepts, actor_with, registered, write
 from tests.support.dns import fake_dns
+from tests.support.webhooks import KEY, SYSTEM, Receiver, accepts, actor_with, registered, write
 
 
 def list_job_payloads() -> list[dict]:

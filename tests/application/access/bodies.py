@@ -45,7 +45,7 @@ from portal.works.lists.service import get_works_list
 from portal.works.lists.uploads import get_upload_preview
 from portal.works.submissions.latest import get_latest_submission
 from tests.application.access.world import PASSWORD, World
-from tests.support.scenarios.images import make_image
+from tests.support.images import make_image
 
 Body = Mapping[str, Any]
 _SOON = (datetime.now(ZoneInfo("Asia/Tokyo")) + timedelta(days=7)).strftime("%Y-%m-%dT%H:%M")

@@ -60,9 +60,9 @@ from portal.works.formats.spreadsheet import read_works_file
 from portal.works.lists.service import delete_row, get_works_list
 from portal.works.lists.uploads import confirm_upload, save_upload
 from tests.support.arguments import make_offline_entry, make_submitted
-from tests.support.correspondence.files import share_file
+from tests.support.correspondence.rows import share_file
+from tests.support.drafting.discussion import store_read_confirmation
 from tests.support.issuing import issue_letter
-from tests.support.read_confirmations import store_read_confirmation
 from tests.support.scenarios.corrections import load_texts, propose_texts
 
 WORKS = (

@@ -15,7 +15,7 @@ from portal.signoffs.views import works as works_views
 from tests.application.access import walk
 from tests.application.access.bodies import body_for
 from tests.application.access.world import World, sign_in, world
-from tests.support.scenarios.images import make_image
+from tests.support.images import make_image
 
 TEMPLATES = Path(__file__).parents[3] / "templates"
 LETTER = b"# Our request\n\nPlease stop copying the harbour films.\n"

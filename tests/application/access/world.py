@@ -36,9 +36,9 @@ from portal.members.seats.service import add_seat, end_seat
 from portal.rehearsal import inputs, scenario
 from portal.signoffs.rounds.queries import get_round_row
 from tests.application.access import campaign
+from tests.support.factories import configure
 from tests.support.rows import insert
 from tests.support.sessions import bypass_step_up, start_test_session
-from tests.support.signoffs.requests import configure
 
 OWNERSHIPS = ("own", "other", "elsewhere", "none")
 MEMBER_PERSONAS = tuple(role.value for role in Role if role in MEMBER_ROLES)

@@ -35,9 +35,9 @@ from tests.browser.scenes.director import Director, check_navigation, file_submi
 from tests.browser.walk import Walker
 from tests.support.arguments import make_submitted
 from tests.support.drafting.letters import FINISHED
-from tests.support.matches import list_matches
 from tests.support.pdf_files import make_covered_pdf
 from tests.support.tiers import PATIENCE
+from tests.support.works.sample_lists import list_matches
 
 WORKS = """作品名,英題,種別,発表年,備考,持分
 星空ニュース劇場,Starlit News Theatre,テレビ,2003,a

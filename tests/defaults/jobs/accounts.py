@@ -15,11 +15,10 @@ from portal.members.registry.service import set_association
 from portal.notifications.delivery import deliver_due
 from portal.tasks.models import Task
 from tests.support.app import client_of, create_test_app
-from tests.support.members.factories import ASSOCIATION, make_member
+from tests.support.factories import ASSOCIATION, add_staff, make_member
 from tests.support.pages import Browser
 from tests.support.rows import insert
 from tests.support.sessions import ensure_authenticator
-from tests.support.staff import add_staff
 
 
 class _AdministratorJob:

@@ -5,9 +5,9 @@ from datetime import timedelta
 from tests.api.scenario import create_api_client, token
 from tests.support.app import create_test_app
 from tests.support.scenario import CONSENTS, build_scenario, start_of_minute
-from tests.support.scenarios.exports import export_listings, read_csv
 from tests.support.scenarios.voting_site import Site
-from tests.support.scenarios.works_lists import NEW, OLD, SECRET, submit
+from tests.support.scenarios.works_lists import NEW, OLD, SECRET, export_listings, submit
+from tests.support.table_imports import read_csv
 
 
 class _Job:

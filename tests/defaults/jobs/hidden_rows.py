@@ -13,11 +13,11 @@ from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.lists.service import get_draft_works, replace_rows
 from tests.signoffs.views.browsing import Page
 from tests.support.app import create_test_app
-from tests.support.marked_sheets import build_marked_sheet
-from tests.support.member_import import import_members
 from tests.support.scenario import build_scenario, start_of_minute
 from tests.support.scenarios.signers_page import submit_signers
 from tests.support.scenarios.voting_site import Site
+from tests.support.table_imports import import_members
+from tests.support.workbooks import build_marked_sheet
 
 
 class _Upload:

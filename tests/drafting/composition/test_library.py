@@ -20,7 +20,7 @@ from portal.drafting.composition.clauses import (
     load_builtin_clauses,
 )
 from tests.support.actors import make_actor
-from tests.support.drafting.users import create_user
+from tests.support.factories import create_user
 
 REASON = "Read against the official text."
 CUSTOM_CLAUSE = Clause(

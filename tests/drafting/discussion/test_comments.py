@@ -16,7 +16,7 @@ from portal.drafting.antitrust import holds
 from portal.drafting.discussion import comments, policy
 from portal.drafting.visibility import Audience, SharingMode
 from tests.support.actors import make_actor
-from tests.support.scenarios.comments import (
+from tests.support.drafting.discussion import (
     get_latest_revision,
     get_passage,
     get_signatory,

@@ -11,8 +11,7 @@ from portal.jobs.worker import Worker
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
-from tests.support.drafting.proposals import propose, rewording
-from tests.support.scenarios.comments import get_signatory, post_comment
+from tests.support.drafting.discussion import get_signatory, post_comment, propose, rewording
 
 pytestmark = [pytest.mark.both_databases, pytest.mark.scenario(count=2, stub_lists=False)]
 

@@ -15,14 +15,17 @@ from portal.drafting.discussion import decisions, proposal_queries, proposals
 from portal.drafting.discussion.proposal_rebase import PassageChanged
 from portal.drafting.models import ProposalState
 from portal.drafting.visibility import Audience, SharingMode
-from tests.support.drafting.proposals import (
+from tests.support.drafting.discussion import (
     edit_working_copy,
+    get_latest_revision,
+    get_passage,
+    get_signatory,
     get_working_text,
     list_proposals,
     propose,
     rewording,
+    set_sharing,
 )
-from tests.support.scenarios.comments import get_latest_revision, get_passage, get_signatory, set_sharing
 from tests.support.stubs import replace_function
 
 pytestmark = pytest.mark.scenario(count=2, stub_lists=False)

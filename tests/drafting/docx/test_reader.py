@@ -1,5 +1,6 @@
 """Importing an edited Word export as changes to the letter's passages."""
 
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -18,7 +19,6 @@ from tests.drafting.docx.word_letter import (
     export_letter,
     import_letter,
     list_all_displayed_lines,
-    replace,
 )
 from tests.support.drafting.word_editor import (
     WordSimulator,

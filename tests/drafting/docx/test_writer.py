@@ -2,6 +2,7 @@
 
 import io
 import zipfile
+from dataclasses import replace
 from datetime import date
 
 import pytest
@@ -24,7 +25,6 @@ from tests.drafting.docx.word_letter import (
     export_letter,
     import_letter,
     list_displayed_lines,
-    replace,
 )
 from tests.drafting.strategies import SOURCES
 from tests.support.drafting.word_editor import WordSimulator, qualify_name, read_part, repack_docx

@@ -1,7 +1,6 @@
 """A short bilingual letter and helpers for Word round-trip tests."""
 
 import io
-from dataclasses import replace
 from datetime import UTC, date, datetime
 
 from PIL import Image
@@ -124,16 +123,3 @@ def list_all_displayed_lines(reading, document=LETTER):
         if language not in reading.missing
         for line in list_displayed_lines(apply_imported_changes(reading, language, document), language)
     ]
-
-
-__all__ = [
-    "ABOUT",
-    "LETTER",
-    "apply_imported_changes",
-    "export_letter",
-    "import_letter",
-    "list_all_displayed_lines",
-    "list_displayed_lines",
-    "make_image",
-    "replace",
-]

@@ -11,8 +11,7 @@ from portal.drafting.imports.languages import detect_language
 from portal.drafting.imports.losses import Loss
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.reader import build_letter, import_file, import_text
-from tests.support.drafting.letters import ENGLISH, GERMAN, JAPANESE, to_source
-from tests.support.drafting.pasted_text import WORD_HTML
+from tests.support.drafting.letters import ENGLISH, GERMAN, JAPANESE, WORD_HTML, to_source
 
 
 def losses(imported):

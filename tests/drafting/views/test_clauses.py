@@ -7,7 +7,7 @@ from portal.core.permissions import Role
 from portal.drafting.composition.clauses import ClauseStatus
 from portal.drafting.filters import STATE_LABELS, get_first_sentence
 from tests.support.app import client_with_new_seat, submit
-from tests.support.drafting.users import create_user
+from tests.support.factories import create_user
 from tests.support.html_checks import page, text_of
 
 CLAUSE_FORM = {

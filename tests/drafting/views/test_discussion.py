@@ -17,15 +17,18 @@ from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from portal.signoffs.corrections.edits import discard_edit
 from tests.support.app import client_of, submit
-from tests.support.drafting.proposals import (
+from tests.support.drafting.discussion import (
     edit_working_copy,
+    get_latest_revision,
+    get_passage,
+    get_signatory,
     get_working_text,
     list_proposals,
+    post_comment,
     propose,
     rewording,
 )
 from tests.support.scenario import build_scenario, start_of_minute
-from tests.support.scenarios.comments import get_latest_revision, get_passage, get_signatory, post_comment
 
 
 @pytest.fixture

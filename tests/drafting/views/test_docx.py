@@ -29,10 +29,10 @@ from portal.lib.storage.store import FileStore
 from tests.drafting.docx.word_letter import make_image
 from tests.support.actors import make_actor
 from tests.support.app import client_of, submit
+from tests.support.drafting.discussion import set_sharing
 from tests.support.drafting.word_editor import WordSimulator, read_part, repack_docx
 from tests.support.html_checks import page, text_of
 from tests.support.scenario import DUE, LATER
-from tests.support.scenarios.comments import set_sharing
 from tests.support.scenarios.shared_draft import read_form
 
 pytestmark = pytest.mark.scenario(count=2, stub_lists=False)

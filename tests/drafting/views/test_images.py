@@ -21,10 +21,10 @@ from portal.ops.backup.file_refs import list_referenced_digests, list_required_d
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.pdf import render_receipt_pdf
 from tests.support.app import client_of
-from tests.support.drafting.images import list_image_urls
+from tests.support.drafting.letters import list_image_urls
+from tests.support.images import make_image
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.scenarios.editor_form import get_form_fields, get_saved_texts
-from tests.support.scenarios.images import make_image
 
 pytestmark = pytest.mark.scenario(count=2, stub_lists=False)
 

@@ -23,20 +23,18 @@ from portal.members.seats.service import add_seat
 from portal.notifications.models import Message
 from tests.identity.accounts import (
     NEW_PASSWORD,
-    PASSWORD,
     Browser,
-    drain_worker,
     list_identity_mails,
-    make_account,
-    make_system_actor,
     request_reset_link,
     run_reset_jobs,
     update_row,
 )
-from tests.support.actors import make_actor
+from tests.support.actors import make_actor, system_now
 from tests.support.app import create_test_app
+from tests.support.factories import PASSWORD, make_account
 from tests.support.pages import PageValidator
 from tests.support.sessions import ensure_authenticator
+from tests.support.worker import run_worker
 
 EMAIL = "aya@mizuki.example"
 hostile = pytest.mark.hostile("reset")
@@ -53,7 +51,7 @@ def browser(app):
 
 
 def count_rows(model) -> int:
-    return db.read(lambda s, _a: s.scalar(sa.select(sa.func.count()).select_from(model)), make_system_actor())
+    return db.read(lambda s, _a: s.scalar(sa.select(sa.func.count()).select_from(model)), system_now())
 
 
 def can_sign_in(app, password, email=EMAIL) -> bool:
@@ -96,10 +94,8 @@ def test_emailed_reset_link_sets_new_password(app, browser):
 @pytest.mark.variation
 def test_worker_sends_reset_email_and_wipes_stored_link(app, browser):
     browser.post("/reset", email=EMAIL)
-    drain_worker(app)
-    rows = db.read(
-        lambda s, _a: s.execute(sa.select(Message.state, Message.secret)).all(), make_system_actor()
-    )
+    run_worker(app)
+    rows = db.read(lambda s, _a: s.execute(sa.select(Message.state, Message.secret)).all(), system_now())
     assert [(row.state.value, row.secret) for row in rows] == [("sent", None)]
 
 
@@ -205,7 +201,7 @@ def test_reset_link_expires_after_thirty_minutes(user, app, browser):
     token = token_of(request_reset_link(browser))
     created_at = db.read(
         lambda s, _a: s.scalar(sa.select(Challenge.created_at).where(Challenge.kind == "reset")),
-        make_system_actor(),
+        system_now(),
     )
     end = created_at + timedelta(minutes=30)
     assert db.read(password_reset.read_reset_link, system_actor(end - timedelta(seconds=1)), token=token)
@@ -260,7 +256,7 @@ def test_altered_reset_token_is_rejected(app, browser, altered):
     token = token_of(request_reset_link(browser))
     stored = db.read(
         lambda s, _a: s.scalar(sa.select(Challenge.token_hash).where(Challenge.kind == "reset")),
-        make_system_actor(),
+        system_now(),
     )
     path = "/reset/" + altered.replace("{t}", token).replace("{T}", token.swapcase()).replace("{h}", stored)
     if altered == "{t}?":
@@ -276,12 +272,10 @@ def test_altered_reset_token_is_rejected(app, browser, altered):
 @pytest.mark.parametrize("method", ["get", "head", "options"])
 def test_mail_scanner_request_does_not_consume_reset_link(app, browser, method):
     link = request_reset_link(browser)
-    before = db.read(lambda s, _a: s.execute(sa.select(Challenge.__table__)).all(), make_system_actor())
+    before = db.read(lambda s, _a: s.execute(sa.select(Challenge.__table__)).all(), system_now())
     for _ in range(5):
         assert getattr(browser.client, method)(link, headers={"Purpose": "prefetch"}).status_code == 200
-    assert (
-        db.read(lambda s, _a: s.execute(sa.select(Challenge.__table__)).all(), make_system_actor()) == before
-    )
+    assert db.read(lambda s, _a: s.execute(sa.select(Challenge.__table__)).all(), system_now()) == before
     browser.post(link, new=NEW_PASSWORD)
 
 
@@ -314,12 +308,12 @@ def test_forged_host_headers_do_not_affect_reset_email(app, browser, headers):
 @hostile
 def test_disabling_account_voids_reset_link_and_blocks_new_ones(app, browser, user):
     link = request_reset_link(browser)
-    db.run(disable_account, make_system_actor(), person_id=user.id)
+    db.run(disable_account, system_now(), person_id=user.id)
     browser.get(link, 404)
     assert browser.post("/reset", email=EMAIL) == "/reset/sent"
     run_reset_jobs()
     assert len(list_identity_mails("reset")) == 1  # Sent before the account was disabled.
-    db.run(enable_account, make_system_actor(), person_id=user.id)
+    db.run(enable_account, system_now(), person_id=user.id)
     browser.get(link, 404)  # Re-enabling the account does not restore the link.
     assert not can_sign_in(app, NEW_PASSWORD)
 
@@ -526,7 +520,7 @@ def test_password_reset_keeps_second_factors_and_ends_verified_session(app, brow
             for t in Person.metadata.sorted_tables
             if t.name in {"passkey", "totp", "recovery_code"}
         },
-        make_system_actor(),
+        system_now(),
     )
     grant = db.run(
         open_session,
@@ -539,23 +533,23 @@ def test_password_reset_keeps_second_factors_and_ends_verified_session(app, brow
         lambda s, _a: {
             t.name: s.execute(sa.select(t)).all() for t in Person.metadata.sorted_tables if t.name in before
         },
-        make_system_actor(),
+        system_now(),
     )
     assert before["totp"]
     assert before == after
-    assert db.read(lambda s, _a: load_session(s, grant.token, datetime.now(UTC)), make_system_actor()) is None
+    assert db.read(lambda s, _a: load_session(s, grant.token, datetime.now(UTC)), system_now()) is None
     assert "/sign-in" in browser.where("/account")
 
 
 @hostile
 def test_reset_tokens_are_not_interchangeable_with_other_tokens(app, browser, user):
     invitation_token = db.run(
-        create_first_administrator, make_system_actor(), email="boss@alliance.example", name="Boss"
+        create_first_administrator, system_now(), email="boss@alliance.example", name="Boss"
     )
     assert 'href="/reset"' in browser.get(f"/reset/{invitation_token}", 404)
     link = request_reset_link(browser)
     browser.get(f"/invitation/{token_of(link)}", 404)
-    request_id = db.read(lambda s, _a: s.scalar(sa.select(Job.payload)), make_system_actor())["asked"]
+    request_id = db.read(lambda s, _a: s.scalar(sa.select(Job.payload)), system_now())["asked"]
     browser.get(f"/reset/{request_id}", 404)
     signed_in = Browser(app)
     signed_in.sign_in(EMAIL, PASSWORD)
@@ -631,7 +625,7 @@ def test_staff_pages_do_not_show_reset_link(app, browser, user):
     admin = make_account("boss@alliance.example", "Boss")
     db.run(
         add_seat,
-        make_system_actor(),
+        system_now(),
         person_id=admin.id,
         member_id=None,
         roles=[Role.administrator, Role.case_manager],

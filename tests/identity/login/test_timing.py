@@ -14,7 +14,8 @@ import pytest
 
 from portal.identity.models import Person
 from portal.identity.people import passwords
-from tests.identity.accounts import Browser, make_account, update_row
+from tests.identity.accounts import Browser, update_row
+from tests.support.factories import make_account
 from tests.support.sessions import ensure_authenticator
 from tests.support.tiers import SHORT_SOAK, SOAK
 

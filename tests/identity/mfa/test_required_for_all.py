@@ -12,7 +12,7 @@ from portal.members.registry.service import create_member, find_association, set
 from portal.members.registry.validation import member_row
 from portal.members.seats.service import add_seat, end_seat
 from tests.support.app import create_test_app
-from tests.support.members.factories import ASSOCIATION, PASSWORD
+from tests.support.factories import ASSOCIATION, PASSWORD
 from tests.support.pages import Browser
 from tests.support.sessions import client_for
 

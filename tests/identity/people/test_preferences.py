@@ -18,9 +18,9 @@ from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from tests.support.actors import make_actor
 from tests.support.app import create_test_app
+from tests.support.factories import PASSWORD
 from tests.support.pages import Browser
 
-PASSWORD = "four ginkgo leaves on my desk"
 EMAIL = "aya@mizuki.example"
 ACCOUNT = {"name": "水城 彩", "language": "ja", "calendar": "", "timezone": "", "appearance": ""}
 

@@ -9,8 +9,9 @@ from urllib.request import HTTPCookieProcessor, HTTPRedirectHandler, Request, bu
 import pytest
 
 from portal.identity.sso.diagnostics import probe_provider
+from tests.support.factories import PASSWORD
 from tests.support.pages import Browser
-from tests.support.scenarios.sso_flow import PASSWORD, signed_in
+from tests.support.scenarios.sso_flow import signed_in
 from tests.support.servers import launch_browser
 from tests.support.sso.world import TOKEN, SsoWorld, count_sign_in_rows
 

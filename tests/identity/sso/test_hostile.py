@@ -16,6 +16,7 @@ from portal.identity.sso import discovery
 from portal.identity.sso.errors import REASONS, OidcError
 from portal.identity.sso.login import start_sso_link
 from portal.members.invitations.answers import SsoRegistryAdapter
+from tests.support.actors import make_anonymous_actor
 from tests.support.sso.mock_provider import (
     CLIENT,
     SECRET,
@@ -26,9 +27,11 @@ from tests.support.sso.mock_provider import (
     make_unsigned_jwt,
     run_mock_provider,
     to_public_jwk,
+    with_callback,
+    with_claims,
+    with_token_response,
 )
-from tests.support.sso.tampering import with_callback, with_claims, with_token_response
-from tests.support.sso.world import BROWSER, SsoWorld, count_sign_in_rows, make_anonymous_actor
+from tests.support.sso.world import BROWSER, SsoWorld, count_sign_in_rows
 from tests.support.tiers import PATIENCE
 
 NOW = lambda: int(time.time())  # noqa: E731 - read at each use

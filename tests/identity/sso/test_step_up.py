@@ -16,6 +16,7 @@ from portal.identity.mfa.service import store_recovery_codes
 from portal.identity.mfa.totp import new_recovery_codes
 from portal.identity.models import Passkey
 from portal.identity.sessions import load_session
+from tests.support.actors import make_anonymous_actor
 from tests.support.pages import Browser
 from tests.support.scenarios.sso_flow import finish_flow, start_flow
 from tests.support.sso.mock_provider import ProviderFaults
@@ -27,7 +28,6 @@ from tests.support.sso.step_up import (
     signed_in,
     start_reauthentication,
 )
-from tests.support.sso.world import make_anonymous_actor
 
 
 @pytest.mark.variation

@@ -16,11 +16,11 @@ from portal.core.permissions import Role
 from portal.identity.people.service import create_person
 from portal.identity.sso.linked_accounts import unlink_account
 from portal.identity.sso.providers import build_sso_config, disable_provider
+from tests.support.factories import PASSWORD
 from tests.support.pages import Browser
 from tests.support.rows import insert
-from tests.support.scenarios.sso_flow import PASSWORD, administrator, finish_flow, signed_in, start_flow
-from tests.support.sso.mock_provider import ProviderFaults
-from tests.support.sso.tampering import with_callback, with_claims, with_token_response
+from tests.support.scenarios.sso_flow import administrator, finish_flow, signed_in, start_flow
+from tests.support.sso.mock_provider import ProviderFaults, with_callback, with_claims, with_token_response
 from tests.support.sso.world import TOKEN, count_sign_in_rows
 
 

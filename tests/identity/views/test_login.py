@@ -11,11 +11,10 @@ from portal.core.permissions import Role
 from portal.identity.models import SignInSession
 from portal.identity.people.service import create_person
 from portal.members.seats.service import add_seat
+from tests.identity.accounts import NEW_PASSWORD
 from tests.support.app import create_test_app
+from tests.support.factories import PASSWORD
 from tests.support.pages import Browser
-
-PASSWORD = "four ginkgo leaves on my desk"
-NEW_PASSWORD = "seven crows above the harbour"
 
 
 @pytest.fixture

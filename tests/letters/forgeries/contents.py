@@ -21,7 +21,7 @@ from tests.letters.forgeries.genuine import (
 )
 from tests.letters.forgeries.tools import add_timestamp
 from tests.letters.list_checks import PUBLISHED_LIST
-from tests.support.letters.record_examples import make_chart
+from tests.support.images import make_png
 from tests.support.letters.seal_examples import AT, LOG, get_test_sealer
 
 
@@ -141,7 +141,7 @@ def swapped_body_image(letter: GenuineLetter) -> bytes | None:
     """The record is as approved, but the page shows another image of the same size."""
     if not list(iter_image_refs(letter.own.projection)):
         return None
-    with patch.object(LayoutContext, "get_image", lambda *_: read_image(make_chart("red"))):
+    with patch.object(LayoutContext, "get_image", lambda *_: read_image(make_png("red"))):
         return reseal_letter(letter, render_unsealed(letter.own.projection, letter.own.schedule))
 
 

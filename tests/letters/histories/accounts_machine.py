@@ -24,9 +24,9 @@ from tests.letters.histories.people_model import Place
 from tests.letters.histories.people_signers import to_person
 from tests.support.actors import make_actor
 from tests.support.arguments import make_submitted
-from tests.support.scenarios.enrolment import accept_as_invitee
+from tests.support.factories import configure
+from tests.support.members.invitations import accept_as_invitee
 from tests.support.scenarios.replacement import run_replacement_jobs
-from tests.support.signoffs.requests import configure
 
 _OMITTED = {"merge", "hand_over", "ask_for_works"}
 _REPEATED = (PeopleMachine.choose_signer, PeopleMachine.change_signer, PeopleMachine.start_case)

@@ -22,7 +22,7 @@ from portal.signoffs.requests import codes, grants, links, mailbox
 from tests.letters.histories.base import History
 from tests.letters.histories.people_model import COPIED, SIGNER, WORKS, PeopleModel, Place
 from tests.support.actors import make_actor
-from tests.support.signoffs.requests import read_secret
+from tests.support.queued_mail import read_secret
 
 
 @dataclass

@@ -47,8 +47,8 @@ from portal.signoffs.rounds.closing import close_round
 from tests.letters.histories.people_model import SIGNER, Draft, Place
 from tests.letters.histories.people_signers import CheckedSigners, to_person
 from tests.support.arguments import make_submitted, sending_arguments
-from tests.support.member_import import import_members
 from tests.support.scenarios.office import LETTER
+from tests.support.table_imports import import_members
 
 ADDRESSES = [f"{name}@group.example" for name in ("ana", "ben", "cho", "dev", "eva", "fay")]
 MAX_CASES = 3

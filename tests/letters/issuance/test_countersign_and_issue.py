@@ -22,13 +22,13 @@ from portal.notifications.outbox import ATTACHMENTS_KEY
 from portal.reports.stats import collect_campaign_stats
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.extension import extend_round
-from tests.support.dismissal import dismiss_requests
 from tests.support.installations import open_test_installation
-from tests.support.letters.countersigning import sign_and_issue
+from tests.support.issuing import sign_and_issue
 from tests.support.pdf.poppler import extract_pdf_pages
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import BOTH_LEVELS, STRICT
-from tests.support.scenarios.round_progress import OUTSIDER, send_for_signature
+from tests.support.signoffs.requests import dismiss_requests
+from tests.support.signoffs.rounds import OUTSIDER, send_for_signature
 
 pytestmark = pytest.mark.both_databases
 

@@ -19,7 +19,7 @@ from portal.signoffs.consents import Naming
 from portal.works.claim_rules import ClaimAnswer
 from portal.works.claims.service import answer_claims, mark_joint
 from tests.support.disclosure import Campaign
-from tests.support.matches import list_matches
+from tests.support.works.sample_lists import list_matches
 
 
 @pytest.fixture

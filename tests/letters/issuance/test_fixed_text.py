@@ -12,8 +12,8 @@ from portal.drafting.visibility import Audience
 from portal.letters.issuance.cancellation import cancel_issue
 from portal.letters.issuance.service import reserve_issue
 from tests.support.app import create_test_app
+from tests.support.drafting.discussion import get_latest_revision, get_passage
 from tests.support.installations import open_test_installation
-from tests.support.scenarios.comments import get_latest_revision, get_passage
 from tests.support.scenarios.voting_site import Site
 
 WORDING = "We ask for an answer."

@@ -24,7 +24,7 @@ from portal.signoffs import tally
 from portal.signoffs.models import Countersignature, Round, RoundState, Signoff
 from portal.signoffs.rounds.closing import close_round
 from tests.support.installations import open_test_installation
-from tests.support.scenarios.races import UNLOCKED_TIMEOUT, Meeting, together
+from tests.support.races import UNLOCKED_TIMEOUT, Meeting, together
 from tests.support.tiers import SOAK
 
 pytestmark = [pytest.mark.variation, pytest.mark.both_databases]

@@ -4,7 +4,7 @@ import pytest
 
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.parts.opening import list_addressee_lines
-from tests.support.address_blocks import ADDRESSEE, BLOCKS, FIELDS
+from tests.support.campaigns import ADDRESSEE, BLOCKS, FIELDS
 from tests.support.letters.form_records import assert_in_order, make_record, read_pages
 
 

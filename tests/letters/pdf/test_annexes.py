@@ -13,8 +13,8 @@ from portal.letters.record import editions, schema
 from portal.letters.record.schedule import read_schedule
 from portal.lib.pdf.pagination import TextBlock
 from portal.lib.pdf.tables import GroupHeading
+from tests.support.disclosure import list_disclosed
 from tests.support.letters.record_examples import DIGEST, SALT, SIGNATORIES, make_letter_content
-from tests.support.mentions import list_disclosed
 
 FIRST, SECOND = (replace(member, consent=schema.Consent.public) for member in SIGNATORIES[:2])
 WORKS = (

@@ -4,8 +4,7 @@ import pytest
 
 from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.letters.record.schema import compute_commitment
-from tests.support.certificates import make_certificate_record
-from tests.support.pdf.examples import MEMBERS, make_full_record, make_projection
+from tests.support.pdf.examples import MEMBERS, make_certificate_record, make_full_record, make_projection
 from tests.support.pdf.poppler import check_with_qpdf, extract_pdf_pages, extract_pdf_text, strip_whitespace
 
 

@@ -12,6 +12,7 @@ from portal.letters.pdf.parts.text import TextLayout
 from portal.lib.pdf.images import describe_image, read_image
 from portal.lib.pdf.page_balance import paginate_balanced
 from portal.lib.pdf.pagination import DrawingBlock
+from tests.support.images import make_png
 from tests.support.letters.form_records import (
     OFFICER,
     RECORD,
@@ -20,7 +21,6 @@ from tests.support.letters.form_records import (
     make_record,
     read_pages,
 )
-from tests.support.letters.images import make_png
 from tests.support.pdf.poppler import strip_whitespace
 
 

@@ -14,7 +14,7 @@ from portal.config.settings import ROOT
 from portal.core.digest import canonical_json
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.lib.pdf.text.characters import MissingGlyphError, UnprintableTextError
-from tests.support.letters.printed_text import strip_headers_and_footers
+from tests.support.letters.form_records import strip_headers_and_footers
 from tests.support.pdf.examples import (
     MEMBERS,
     make_projection,

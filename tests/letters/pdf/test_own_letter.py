@@ -12,8 +12,8 @@ from portal.letters.pdf.parts.body import layout_cc
 from portal.letters.record import editions, schema
 from portal.letters.record.dates import format_local_dates
 from portal.letters.record.schedule import write_schedule
+from tests.support.disclosure import list_disclosed
 from tests.support.letters.record_examples import SALT, SIGNATORIES, make_letter_content
-from tests.support.mentions import list_disclosed
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.verification import verify_bytes
 

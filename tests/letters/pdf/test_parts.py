@@ -13,6 +13,7 @@ from portal.letters.pdf.parts.letter_text import LetterText
 from portal.letters.record.images import iter_image_refs
 from portal.lib.pdf.images import describe_image, read_image
 from tests.letters.specimens import make_specimen_members
+from tests.support.images import make_png
 from tests.support.letters.form_records import (
     OFFICER,
     RECORD,
@@ -21,7 +22,6 @@ from tests.support.letters.form_records import (
     make_record,
     read_pages,
 )
-from tests.support.letters.images import make_png
 from tests.support.pdf.examples import make_projection
 from tests.support.pdf.poppler import extract_pdf_text
 

@@ -8,7 +8,7 @@ import pytest
 
 from portal.letters.pdf.letter import render_letter_pdf
 from tests.support.drafting.letters import ENGLISH, JAPANESE, import_document
-from tests.support.letters.digests import document_digest
+from tests.support.letters.form_records import document_digest
 from tests.support.pdf.examples import make_sample_letter, make_schedule_csv
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from portal.letters.pdf.letter import render_letter_pdf
 from tests.letters.specimens import make_specimen_members, render_specimen_letter
-from tests.support.letters.digests import document_digest
+from tests.support.letters.form_records import document_digest
 from tests.support.pdf.examples import make_projection, make_schedule_csv
 from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.tiers import SOAK

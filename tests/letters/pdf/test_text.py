@@ -5,7 +5,7 @@ from hypothesis import given
 
 from portal.document.plain_text import parse_source
 from tests.drafting.strategies import letter_texts
-from tests.support.letters.long_table import LONG_TABLE, render
+from tests.support.letters.form_records import LONG_TABLE, render
 from tests.support.pdf.poppler import extract_pdf_pages
 
 

@@ -12,7 +12,7 @@ from portal.drafting.models import Letter
 from portal.letters import embargo
 from portal.letters import service as letters
 from portal.letters.preflight.publication import find_publication_choice
-from tests.support.letters.mentions import mention
+from tests.support.disclosure import mention
 
 
 def choose(portal, choice):

@@ -11,7 +11,7 @@ from portal.members.registry.service import edit_member, load_member
 from portal.members.registry.validation import member_row
 from portal.signoffs.disclosure.notices import get_mention_notice, list_unconsented_mentions
 from portal.signoffs.rounds.queries import get_roll
-from tests.support.members.factories import make_member
+from tests.support.factories import make_member
 
 pytestmark = pytest.mark.variation
 

@@ -9,7 +9,7 @@ from portal.drafting.readiness.service import check_working_copy
 from portal.drafting.working_copy import parse_working_copy
 from portal.letters.preflight.service import check_draft
 from portal.members.models import Member
-from tests.support.letters.mentions import mention
+from tests.support.disclosure import mention
 
 pytestmark = pytest.mark.variation
 

@@ -14,8 +14,8 @@ from portal.letters import supplements
 from portal.letters.models import Issue
 from portal.members.models import Association, Member
 from portal.wiring.callbacks import skip_preflight
-from tests.support.letters.images import make_png
-from tests.support.letters.mentions import mention
+from tests.support.disclosure import mention
+from tests.support.images import make_png
 from tests.support.scenario import DUE
 
 TALL_ADDRESS = {"en": [f"Floor {n}" for n in range(90)], "ja": [f"{n}階" for n in range(90)]}

@@ -21,8 +21,8 @@ from portal.letters.record.schema import (
     build_schedule_csv,
     compute_commitment,
 )
+from tests.support.disclosure import list_disclosed
 from tests.support.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
-from tests.support.mentions import list_disclosed
 
 
 def make_record(signatories=SIGNATORIES, works=WORKS, others=None, **changes):

@@ -20,20 +20,20 @@ from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.signed_works.entries import list_entries
+from tests.support.actors import anonymous_actor
 from tests.support.app import client_of, submit
-from tests.support.letters.issued import SILENT, is_accessible, issue_letter, issue_open_vote
-from tests.support.letters.link_signers import list_recipients, sign_follow_up
+from tests.support.letters.issued import (
+    SILENT,
+    is_accessible,
+    issue_letter,
+    issue_open_vote,
+    list_recipients,
+    sign_follow_up,
+)
 from tests.support.people.changes import RIN, edit
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS
-from tests.support.signoffs.requests import (
-    EMAIL,
-    anonymous_actor,
-    client_with,
-    open_vote,
-    send_request,
-    start_code_session,
-)
+from tests.support.signoffs.requests import EMAIL, client_with, open_vote, send_request, start_code_session
 
 REASON = "The dispute was settled."
 

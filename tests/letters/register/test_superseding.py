@@ -11,7 +11,7 @@ from portal.letters import service
 from portal.letters.verification import service as verification
 from tests.support.app import client_of, submit
 from tests.support.installations import open_test_installation
-from tests.support.letters.superseding import issued
+from tests.support.issuing import issued
 from tests.support.scenario import EXAMPLE
 
 

@@ -32,11 +32,12 @@ from portal.signoffs.sign_on.links import open_link
 from tests.bench.query_counter import count_queries
 from tests.support.app import client_of
 from tests.support.arguments import countersigning_arguments
+from tests.support.factories import configure
 from tests.support.letters.issued import issue_open_vote
 from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.link_signer import get_signer_actor
-from tests.support.signoffs.requests import client_with, configure, open_vote, start_code_session
+from tests.support.signoffs.requests import client_with, open_vote, start_code_session
 
 NAMING = {"Tide Guild": Naming.public, "Quiet Guild": Naming.unnamed, "Gone Guild": Naming.public}
 

@@ -28,7 +28,7 @@ from tests.letters.authorities import FakeAuthorities, get_rsa_key
 from tests.support.dns import fake_dns
 from tests.support.installations import open_test_installation
 from tests.support.letters.seal_examples import AT, get_test_sealer, make_example_projection, render_stub_pdf
-from tests.support.letters.timestamps import verify
+from tests.support.verification import verify_with_new_proof
 
 BASIC = "Basic " + base64.b64encode(b"user:s3cret/@").decode()
 ACCOUNT = {"RENSHO_TSA_USER": "user", "RENSHO_TSA_PASSWORD": "s3cret/@"}
@@ -231,7 +231,7 @@ def test_uncommon_timestamp_responses_can_be_sealed_verified_and_archived(tsa, p
     projection["seal"]["timestamped"] = True
     tsa.time = AT + timedelta(hours=1)
     data = seal(timestamps.TimestampAuthority(tsa.url + path), (projection, schedule))
-    verdict = verify(data, projection, schedule)
+    verdict = verify_with_new_proof(data, projection, schedule)
     assert verdict.genuine, [str(step.message) for step in verdict.steps]
     tsa.time = None
     copy = create_archival_pdf(data, authority=timestamps.TimestampAuthority(tsa.url + path))

@@ -11,7 +11,7 @@ from pyhanko.sign.signers import SimpleSigner
 
 from portal.letters.seal.signer import SealKeyError, load_sealer, load_sealer_from_bytes, make_self_made_ca
 from tests.support.letters.seal_examples import AT, get_test_sealer, make_sealed_letter, render_stub_pdf
-from tests.support.ops.fakes import PASSPHRASE, make_certificate_file
+from tests.support.ops.seals import PASSPHRASE, make_certificate_file
 
 
 @pytest.mark.variation

@@ -15,7 +15,7 @@ from portal.notifications import delivery, mailer
 from tests.letters.authorities import INVALID, SLOW, FakeAuthorities
 from tests.support.installations import open_test_installation
 from tests.support.letters.seal_examples import AT, get_test_sealer, make_example_projection, render_stub_pdf
-from tests.support.letters.timestamps import verify
+from tests.support.verification import verify_with_new_proof
 
 UNREACHABLE_URL = "http://127.0.0.1:9/"
 
@@ -34,7 +34,7 @@ def test_authority_provides_the_timestamp(authorities):
     data = seal_pdf(
         render_stub_pdf(projection, schedule), get_test_sealer(), reason="x", at=AT, authority=authority
     )
-    verdict = verify(data, projection, schedule)
+    verdict = verify_with_new_proof(data, projection, schedule)
     assert verdict.genuine, [str(step.message) for step in verdict.steps]
     assert verdict.facts["timestamp"] == "2026-11-21T04:04:05Z"
     assert verdict.facts["signed_at"] == "2026-11-21T03:04:05+00:00"
@@ -102,7 +102,7 @@ def test_timestamp_of_another_signature_fails_verification(authorities):
     first, second = (imprint.hex().upper().encode() for imprint in imprints)
     assert first_pdf.count(first) == 1
     swapped = first_pdf.replace(first, second)
-    assert "different signature" in str(verify(swapped, projection, schedule).steps[1].message)
+    assert "different signature" in str(verify_with_new_proof(swapped, projection, schedule).steps[1].message)
 
 
 # --- issued letters -------------------------------------------------------------------------------

@@ -10,12 +10,12 @@ from portal import db
 from portal.identity.rate_limits import LIMITS
 from portal.letters import service
 from tests.support.actors import make_actor
-from tests.support.correspondence.publication import publish
 from tests.support.correspondence.rows import (
     PROJECTION,
     SEALED,
     CorrespondenceFixture,
     create_correspondence_fixture,
+    publish,
 )
 
 REFERENCE = "ABC-2026-0001"

@@ -15,12 +15,12 @@ from portal.letters.verification.verdict import StepOutcome, Verdict, Verificati
 from portal.letters.verification.verifier import start_sandbox
 from portal.rehearsal import output
 from portal.rehearsal.edition_verifier import EditionVerifier
-from tests.support.cli.runner import run_command
+from tests.support.cli import run_command
 from tests.support.client import Browser
 from tests.support.installations import open_test_installation
+from tests.support.issuing import issued
 from tests.support.letters.seal_examples import make_sealed_letter
-from tests.support.letters.superseding import issued
-from tests.support.letters.verifier import register_of, verify, verify_in_sandbox
+from tests.support.verification import register_of, verify, verify_in_sandbox
 
 KILLED = subprocess.CalledProcessError(-9, "sandbox")
 

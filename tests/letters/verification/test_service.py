@@ -6,7 +6,7 @@ import sqlalchemy as sa
 from portal.letters.verification import service as verification
 from portal.letters.verification.verdict import Verdict, VerificationStatus
 from tests.support.installations import open_test_installation
-from tests.support.letters.superseding import issued
+from tests.support.issuing import issued
 
 
 @pytest.mark.integration

@@ -31,12 +31,11 @@ from tests.letters.forgeries.genuine import (
     make_seal_facts,
     make_sealed_edition,
 )
-from tests.support.cli.runner import run_command
+from tests.support.cli import run_command
 from tests.support.client import Browser
 from tests.support.letters.record_examples import SALT, SIGNATORIES, make_letter_content
-from tests.support.letters.rendering_changes import bypass_sandbox, change_rendering
 from tests.support.letters.seal_examples import AT, LOG, get_test_sealer
-from tests.support.letters.verifier import register_of, verify
+from tests.support.verification import bypass_sandbox, change_rendering, register_of, verify
 
 LETTER_LAYOUTS = range(OLDEST_LAYOUT, LAYOUT + 1)
 IMPORTED_WITHOUT_EFFECT = {

@@ -36,8 +36,8 @@ from tests.support.letters.seal_examples import (
     make_sealed_letter,
     render_stub_pdf,
 )
-from tests.support.letters.verifier import register_of, verify, verify_in_sandbox
 from tests.support.tiers import sample_size
+from tests.support.verification import register_of, verify, verify_in_sandbox
 
 S = StepName
 

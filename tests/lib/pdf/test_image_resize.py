@@ -7,8 +7,8 @@ from PIL import Image, ImageChops
 
 from portal.lib.pdf import image_resize
 from portal.lib.pdf.images import UnusableImageError, describe_image, read_image
+from tests.support.images import make_image
 from tests.support.memory import measure_peak
-from tests.support.scenarios.images import make_image
 
 
 @pytest.mark.parametrize("resize", [image_resize.resize_to_jpeg, image_resize.resize_to_png])

@@ -11,7 +11,7 @@ from PIL import Image
 from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.images import UnusableImageError, read_png
 from portal.lib.pdf.metadata import PdfMetadata
-from tests.support.pdf.images import png
+from tests.support.images import png
 
 METADATA = PdfMetadata("A picture", "Somebody", "en", datetime(2026, 11, 26, tzinfo=UTC))
 

@@ -14,7 +14,7 @@ from pyhanko.pdf_utils.reader import PdfFileReader
 from portal.config.settings import ROOT
 from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.icc import build_srgb_profile
-from tests.support.pdf.metadata import DATA, METADATA, document, resolve_array
+from tests.support.pdf.canvas import DATA, METADATA, document, resolve_array
 from tests.support.pdf.poppler import check_with_qpdf
 
 

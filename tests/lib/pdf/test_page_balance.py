@@ -6,7 +6,7 @@ from portal.lib.pdf.canvas import get_sans_family
 from portal.lib.pdf.page_balance import MIN_PAGE_CONTENT, OptionalPageBreak, paginate_balanced
 from portal.lib.pdf.pagination import PageBreak, paginate_blocks
 from portal.lib.pdf.tables import PdfColumn, PdfTableStyle, TableBlock
-from tests.support.pdf.pagination import FRAME, Lines
+from tests.support.pdf.canvas import FRAME, Lines
 
 
 def make_text(lines):

@@ -14,7 +14,7 @@ from portal.lib.pdf.pagination import (
     paginate_blocks,
 )
 from portal.lib.pdf.text.font_fallback import total_width
-from tests.support.pdf.pagination import FRAME, Lines
+from tests.support.pdf.canvas import FRAME, Lines
 
 BLOCKS = st.lists(
     st.builds(

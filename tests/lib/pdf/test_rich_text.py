@@ -12,7 +12,7 @@ from portal.lib.pdf.canvas import PdfCanvas, get_serif_family
 from portal.lib.pdf.pagination import PageFrame, TextBlock, draw_pages, paginate_blocks
 from portal.lib.pdf.rich_text import RichTextBlock, TextSpan, get_emphasis_family, to_superscript
 from portal.lib.pdf.text.line_breaks import NO_LINE_END, NO_LINE_START
-from tests.support.pdf.metadata import METADATA, resolve_array
+from tests.support.pdf.canvas import METADATA, resolve_array
 from tests.support.pdf.poppler import check_with_qpdf, extract_pdf_pages, extract_pdf_text, strip_whitespace
 
 FRAME = PageFrame(left=70, right=520, bottom=100, top=700, first_top=650)

@@ -32,17 +32,15 @@ from portal.members.registry.validation import MemberRow
 from portal.notifications.models import Message
 from portal.privacy import erasure
 from tests.support.actors import make_actor
-from tests.support.members.factories import (
-    ASSOCIATION,
-    AT,
-    PASSWORD,
-    give_seat,
-    make_member,
-    make_person,
+from tests.support.factories import ASSOCIATION, AT, PASSWORD, give_seat, make_member, make_person
+from tests.support.members.invitations import (
+    accept,
+    anonymous,
+    invite,
+    read_invitation,
     read_invitation_tokens,
 )
 from tests.support.pages import Browser
-from tests.support.scenarios.invitations import accept, anonymous, invite, read_invitation
 from tests.support.sessions import restore_step_up
 from tests.support.statements import count_statements
 

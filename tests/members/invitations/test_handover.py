@@ -16,17 +16,9 @@ from portal.members.registry.service import set_association
 from portal.members.seats.safeguards import is_last_manager
 from portal.members.seats.service import end_seat, grant_roles, list_active_seats, load_seat
 from tests.support.actors import make_actor
-from tests.support.members.authority_claims import World, actor_for, newest_token
-from tests.support.members.factories import (
-    ASSOCIATION,
-    AT,
-    PASSWORD,
-    give_seat,
-    make_member,
-    make_person,
-    make_verified_claim,
-)
-from tests.support.members.handover import hand_over
+from tests.support.factories import ASSOCIATION, AT, PASSWORD, give_seat, make_member, make_person
+from tests.support.members.authority import World, actor_for, make_verified_claim
+from tests.support.members.invitations import hand_over, newest_token
 from tests.support.sessions import start_test_session
 
 
@@ -107,7 +99,7 @@ def test_last_manager_cannot_leave_but_staff_can_end_the_seat(world):
 
 @pytest.mark.variation
 def test_managers_removing_each_other_concurrently_leaves_one(world):
-    from tests.support.scenarios.races import run_concurrently
+    from tests.support.races import run_concurrently
 
     second = make_person("m2@mizuki.example", "M")
     seat = give_seat(second, world.member, Role.manager)

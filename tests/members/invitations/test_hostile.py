@@ -30,17 +30,17 @@ from portal.notifications.delivery import deliver_due
 from portal.notifications.mailer import PermanentMailError
 from portal.notifications.models import Message
 from tests.support.actors import make_actor
-from tests.support.members.factories import (
-    AT,
-    PASSWORD,
-    give_seat,
-    make_member,
-    make_person,
+from tests.support.factories import AT, PASSWORD, give_seat, make_member, make_person
+from tests.support.members.invitations import (
+    accept,
+    anonymous,
+    invite,
+    read_invitation,
     read_invitation_tokens,
+    staff,
 )
 from tests.support.members.registry import NOW
 from tests.support.pages import Browser
-from tests.support.scenarios.invitations import accept, anonymous, invite, read_invitation, staff
 
 pytestmark = pytest.mark.hostile("invitation")
 FREE_GUESSES = LIMITS["link"][0].free
@@ -494,7 +494,7 @@ def test_outbox_encrypts_invitation_link_and_wipes_it_when_finished(mizuki, inbo
         deliver_due(AT)
         if end == "bounced":
             from portal.notifications import bounces
-            from tests.support.scenarios.bounce_reports import make_report
+            from tests.support.notifications.bounce_reports import make_report
 
             result = bounces.process_bounces(
                 system_actor(AT), make_report(f"<{message.id}@x>", diagnostic=f"550 {link}")

@@ -12,16 +12,8 @@ from portal.members.invitations.answers import accept_invitation
 from portal.members.registry.service import set_association
 from portal.members.seats.service import end_seat, list_active_seats, load_seat
 from tests.support.actors import make_actor
-from tests.support.members.factories import (
-    ASSOCIATION,
-    AT,
-    PASSWORD,
-    give_seat,
-    make_person,
-    read_invitation_tokens,
-)
-from tests.support.members.handover import hand_over
-from tests.support.scenarios.invitations import invite, staff
+from tests.support.factories import ASSOCIATION, AT, PASSWORD, give_seat, make_person
+from tests.support.members.invitations import hand_over, invite, read_invitation_tokens, staff
 from tests.support.sessions import client_for
 
 

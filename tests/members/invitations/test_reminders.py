@@ -41,8 +41,15 @@ from portal.members.registry.service import set_association
 from portal.members.seats.service import load_seat
 from portal.notifications.delivery import deliver_due
 from tests.support.actors import make_actor
-from tests.support.members.factories import AT, give_seat, make_member, make_person, read_invitation_tokens
-from tests.support.scenarios.invitations import accept, anonymous, invite, read_invitation, staff
+from tests.support.factories import AT, give_seat, make_member, make_person
+from tests.support.members.invitations import (
+    accept,
+    anonymous,
+    invite,
+    read_invitation,
+    read_invitation_tokens,
+    staff,
+)
 
 DAY = timedelta(days=1)
 
@@ -148,7 +155,7 @@ def staff_at(at):
 
 
 def test_invitation_reminder_days_are_configurable_and_validated(mizuki, inbox):
-    from tests.support.members.factories import ASSOCIATION
+    from tests.support.factories import ASSOCIATION
 
     db.run(set_association, system_actor(AT), **ASSOCIATION, choices={"invitation_reminders": []})
     invite(mizuki)

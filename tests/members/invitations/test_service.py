@@ -23,21 +23,15 @@ from portal.members.models import INVITATION_MOVES, Invitation, InvitationState
 from portal.members.seats.service import load_seat
 from portal.notifications.models import Message
 from tests.support.actors import make_actor
-from tests.support.members.factories import (
-    AT,
-    PASSWORD,
-    give_seat,
-    make_member,
-    make_person,
-    read_invitation_tokens,
-)
-from tests.support.scenarios.invitations import (
+from tests.support.factories import AT, PASSWORD, give_seat, make_member, make_person
+from tests.support.members.invitations import (
     MEMBER_ROLES,
     STAFF_ROLES,
     accept,
     anonymous,
     invite,
     read_invitation,
+    read_invitation_tokens,
     staff,
 )
 

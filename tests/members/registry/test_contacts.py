@@ -11,7 +11,7 @@ from portal.members.registry.spreadsheet import read_members_csv
 from portal.table_imports.tables.choices import ImportChoices
 from portal.table_imports.tables.headings import normalize_header
 from tests.support.actors import make_actor
-from tests.support.member_import import import_members
+from tests.support.table_imports import import_members
 
 STAFF = make_actor(Role.case_manager)
 IDA = "ida@otter.example"

@@ -13,7 +13,7 @@ from portal.members.models import Member
 from portal.members.registry.export import write_members_csv
 from portal.members.registry.service import load_member
 from portal.members.registry.spreadsheet import read_members_csv
-from tests.support.members.factories import AT, make_member
+from tests.support.factories import AT, make_member
 
 DETAILS = {key: f"First {key}" for key in MEMBER_DETAILS}
 

@@ -10,7 +10,7 @@ from portal.members.registry.importer import plan_import
 from portal.members.registry.service import create_member, list_members
 from portal.members.registry.validation import MemberRow
 from tests.support.actors import make_actor
-from tests.support.member_import import import_members
+from tests.support.table_imports import import_members
 
 pytestmark = pytest.mark.both_databases
 

@@ -27,7 +27,7 @@ from portal.members.registry.spreadsheet import read_members_csv
 from portal.members.registry.validation import MemberRow
 from portal.table_imports.tables.choices import ImportChoices
 from tests.support.actors import make_actor
-from tests.support.member_import import import_members
+from tests.support.table_imports import import_members
 from tests.support.tiers import SOAK
 
 pytestmark = pytest.mark.usefixtures("database")

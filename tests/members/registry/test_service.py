@@ -21,8 +21,8 @@ from portal.members.registry.service import (
 )
 from portal.members.registry.validation import member_row
 from tests.support.actors import make_actor
-from tests.support.member_import import import_members
-from tests.support.members.factories import ASSOCIATION, AT, make_member
+from tests.support.factories import ASSOCIATION, AT, make_member
+from tests.support.table_imports import import_members
 
 STAFF = make_actor(Role.case_manager, Role.administrator, at=AT)
 

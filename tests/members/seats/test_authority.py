@@ -14,17 +14,10 @@ from portal.members.seats import service as seats_service
 from portal.members.seats.authority import list_pending_claims
 from portal.members.seats.service import end_seat, grant_roles, list_active_seats, seat_for_session
 from tests.support.actors import make_actor
-from tests.support.members.factories import (
-    ASSOCIATION,
-    AT,
-    PASSWORD,
-    give_seat,
-    make_member,
-    make_person,
-    make_verified_claim,
-    read_invitation_tokens,
-)
-from tests.support.scenarios.renames import run_jobs
+from tests.support.factories import ASSOCIATION, AT, PASSWORD, give_seat, make_member, make_person
+from tests.support.members.authority import make_verified_claim
+from tests.support.members.invitations import read_invitation_tokens
+from tests.support.worker import run_jobs
 
 
 def load_seat(seat_id):

@@ -46,20 +46,21 @@ from portal.members.seats.authority_emails import has_expiring_authority, send_e
 from portal.members.seats.service import end_seat, grant_roles, list_active_seats
 from portal.notifications.models import Message
 from tests.support.actors import make_actor
-from tests.support.members.authority_claims import World, actor_for, newest_token
-from tests.support.members.authority_files import HTML, SVG, png
-from tests.support.members.factories import (
-    AT,
+from tests.support.factories import AT, give_seat, make_member, make_person
+from tests.support.members.authority import (
+    HTML,
     PDF,
     STORE,
-    give_seat,
+    SVG,
+    World,
+    actor_for,
     make_basis,
-    make_member,
-    make_person,
+    make_png_header,
     make_verified_claim,
     submit_claim,
     verify_claim,
 )
+from tests.support.members.invitations import newest_token
 from tests.support.sessions import start_test_session
 
 LATER = AT + timedelta(days=1)
@@ -135,7 +136,7 @@ def test_claim_accepts_questions_and_evidence_only_until_decided(world):
     claim = submit_claim(world.manager, world.seat)
     queried = db.run(ask_about_authority, world.staff, claim_id=claim.id, question="Who signed it?")
     assert (queried.state, queried.question) == ("claimed", "Who signed it?")
-    scan = EvidenceUpload("scan.png", png())
+    scan = EvidenceUpload("scan.png", make_png_header())
     answered = db.run(
         add_evidence,
         world.manager,
@@ -229,7 +230,7 @@ def test_claim_for_invitee_with_claimants_name_cannot_be_verified(world):
         address={},
         contact="office@alliance.example",
     )
-    from tests.support.members.factories import PASSWORD
+    from tests.support.factories import PASSWORD
 
     db.run(
         invite_person,
@@ -371,7 +372,7 @@ def test_evidence_is_readable_only_by_manager_staff_and_signatory_concerned(worl
 
 
 @pytest.mark.variation
-@pytest.mark.parametrize("data", [HTML, SVG, png(60_000, 60_000), b"", PDF[:9]])
+@pytest.mark.parametrize("data", [HTML, SVG, make_png_header(60_000, 60_000), b"", PDF[:9]])
 def test_invalid_evidence_file_is_rejected_in_claim_and_follow_up(world, data):
     with pytest.raises(ValidationError):
         submit_claim(world.manager, world.seat, EvidenceUpload("poa.pdf", data))
@@ -476,7 +477,7 @@ def test_withdrawing_authority_requires_reason_and_ends_sessions(world):
 
 
 def test_concurrent_decisions_on_claim_leave_consistent_state(world):
-    from tests.support.scenarios.races import run_concurrently
+    from tests.support.races import run_concurrently
 
     pending = submit_claim(world.manager, world.seat)
     results = run_concurrently(
@@ -524,7 +525,7 @@ def test_authority_expiry_warning_is_sent_once_thirty_days_ahead(world):
 
 @pytest.mark.variation
 def test_concurrent_workers_send_authority_expiry_warning_once(world):
-    from tests.support.scenarios.races import run_concurrently
+    from tests.support.races import run_concurrently
 
     end = AT + timedelta(days=20)
     make_verified_claim(world.seat, world.manager, world.staff, valid_until=end)

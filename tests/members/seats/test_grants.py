@@ -34,16 +34,9 @@ from portal.members.models import Invitation, Seat
 from portal.members.seats.service import end_seat, grant_roles
 from tests.identity.mfa.authenticator import SoftwareAuthenticator
 from tests.support.actors import make_actor
-from tests.support.members.factories import (
-    AT,
-    PASSWORD,
-    give_seat,
-    make_member,
-    make_person,
-    read_invitation_tokens,
-)
+from tests.support.factories import AT, PASSWORD, give_seat, make_member, make_person
+from tests.support.members.invitations import MEMBER_ROLES, anonymous, invite, read_invitation_tokens
 from tests.support.pages import Browser
-from tests.support.scenarios.invitations import MEMBER_ROLES, anonymous, invite
 from tests.support.sessions import (
     client_for,
     ensure_authenticator,

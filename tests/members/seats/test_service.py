@@ -28,15 +28,8 @@ from portal.members.seats.service import (
     seat_for_session,
 )
 from tests.support.actors import make_actor
-from tests.support.members.factories import (
-    AT,
-    PASSWORD,
-    give_seat,
-    make_member,
-    make_person,
-    submit_claim,
-    verify_claim,
-)
+from tests.support.factories import AT, PASSWORD, give_seat, make_member, make_person
+from tests.support.members.authority import submit_claim, verify_claim
 
 
 def manager_of(member, person=None):

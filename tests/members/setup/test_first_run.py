@@ -31,7 +31,7 @@ from portal.members.setup.first_run import (
     needs_setup,
 )
 from tests.support.app import create_test_app
-from tests.support.members.factories import ASSOCIATION, PASSWORD, make_person
+from tests.support.factories import ASSOCIATION, PASSWORD, make_person
 from tests.support.pages import Browser
 
 pytestmark = pytest.mark.both_databases

@@ -20,10 +20,9 @@ from portal.members.setup.officers import appoint_self_as_officer
 from portal.members.setup.settings import change_assurance, get_time_zone
 from portal.wiring.mail import _get_recipient_preferences
 from tests.support.app import create_test_app
-from tests.support.members.factories import ASSOCIATION, PASSWORD, make_member
+from tests.support.factories import ASSOCIATION, PASSWORD, add_staff, make_member
 from tests.support.pages import Browser
 from tests.support.sessions import restore_step_up
-from tests.support.staff import add_staff
 
 NOW = datetime.now(UTC)
 SYSTEM = system_actor(NOW)

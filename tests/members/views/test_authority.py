@@ -11,15 +11,9 @@ from portal.core.permissions import Role
 from portal.members.registry.service import get_association
 from portal.members.seats.authority import get_claim
 from portal.members.seats.service import add_seat, list_active_seats, list_seats
-from tests.support.members.authority_files import HTML
-from tests.support.members.factories import (
-    PASSWORD,
-    PDF,
-    give_seat,
-    make_member,
-    make_person,
-    read_invitation_tokens,
-)
+from tests.support.factories import PASSWORD, give_seat, make_member, make_person
+from tests.support.members.authority import HTML, PDF
+from tests.support.members.invitations import read_invitation_tokens
 from tests.support.members.registry import NOW, sign_in_member_user
 from tests.support.pages import Browser, PageValidator
 from tests.support.sessions import restore_step_up

@@ -14,7 +14,8 @@ from portal.members.invitations.service import list_invitations
 from portal.members.registry.saved_columns import get_saved_columns
 from portal.members.registry.service import get_association, list_members
 from portal.members.seats.service import list_seats, load_seat
-from tests.support.members.factories import PASSWORD, make_member, read_invitation_tokens
+from tests.support.factories import PASSWORD, make_member
+from tests.support.members.invitations import read_invitation_tokens
 from tests.support.members.registry import NOW, sign_in_member_user
 from tests.support.pages import Browser, PageValidator
 from tests.support.sessions import restore_step_up

@@ -20,11 +20,10 @@ from portal.ops.backup.restore import restore_backup
 from portal.ops.system.records import Operation, get_records
 from tests.support.app import client_of, create_test_app, submit
 from tests.support.databases import stamp_revision
-from tests.support.members.factories import ASSOCIATION, PASSWORD
-from tests.support.ops.recovery import carry_and_issue
+from tests.support.factories import ASSOCIATION, PASSWORD, add_staff
+from tests.support.issuing import carry_and_issue
 from tests.support.pages import Browser
 from tests.support.sessions import restore_step_up
-from tests.support.staff import add_staff
 
 SYSTEM = system_actor(datetime.now(UTC))
 PATH = "/settings/backup"

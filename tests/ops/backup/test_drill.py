@@ -20,8 +20,7 @@ from portal.letters.installation import open_installation
 from portal.letters.verification.service import check_file
 from portal.ops.backup import create, dump, restore
 from tests.support.databases import stamp_revision
-from tests.support.editions import list_edition_digests
-from tests.support.ops.recovery import carry_and_issue
+from tests.support.issuing import carry_and_issue, list_edition_digests
 from tests.support.tiers import sample_size
 
 pytestmark = pytest.mark.postgres

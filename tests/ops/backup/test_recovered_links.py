@@ -14,16 +14,11 @@ from portal.ops.backup.recovery import recover_in_place
 from portal.signoffs.requests import codes, links
 from portal.signoffs.requests.obstacles import map_obstacles
 from portal.signoffs.requests.service import renew_link
-from tests.support.ops.recovery import back_up, recover, system
-from tests.support.signoffs.requests import (
-    PASSWORD,
-    anonymous_actor,
-    latest_token,
-    open_vote,
-    proven_invitee,
-    read_secret,
-    send_request,
-)
+from tests.support.actors import anonymous_actor, proven_invitee, system_now
+from tests.support.factories import PASSWORD
+from tests.support.ops.recovery import back_up, recover
+from tests.support.queued_mail import read_secret
+from tests.support.signoffs.requests import latest_token, open_vote, send_request
 
 pytestmark = [
     pytest.mark.parametrize("database", ["sqlite"], indirect=True),
@@ -39,8 +34,8 @@ def run_recovery(request, database, installation, create_migrated_installation, 
         )
 
     def from_disk():
-        db.run(restored_disk.confirm_rollback, system(), data_at=datetime.now(UTC) - timedelta(minutes=1))
-        recover_in_place(system(), installation=installation)
+        db.run(restored_disk.confirm_rollback, system_now(), data_at=datetime.now(UTC) - timedelta(minutes=1))
+        recover_in_place(system_now(), installation=installation)
 
     return from_backup if request.param == "backup" else from_disk
 

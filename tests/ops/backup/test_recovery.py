@@ -42,18 +42,19 @@ from portal.signoffs.receipts.verification import verify_logged
 from portal.signoffs.requests import links
 from portal.signoffs.rounds import closing
 from tests.letters.authorities import FakeAuthorities
+from tests.support.actors import system_now
 from tests.support.app import client_of, submit
 from tests.support.databases import stamp_revision
-from tests.support.letters.rendering_changes import bypass_sandbox, change_rendering
-from tests.support.ops import fakes
-from tests.support.ops.recovery import PASSPHRASE, back_up, carry_and_issue, recover, system
-from tests.support.ops.seals import install_seal
+from tests.support.issuing import carry_and_issue
+from tests.support.members.invitations import invite
+from tests.support.notifications.queue import enqueue_mail
+from tests.support.ops.recovery import PASSPHRASE, back_up, recover
+from tests.support.ops.seals import PASSPHRASE as SEAL_PASSPHRASE
+from tests.support.ops.seals import install_seal, make_certificate_file
 from tests.support.scenario import create_test_campaign
-from tests.support.scenarios.invitations import invite
-from tests.support.scenarios.mail_queue import enqueue_mail
 from tests.support.sessions import bypass_step_up
 from tests.support.signoffs import requests
-from tests.support.verification import verify_bytes
+from tests.support.verification import bypass_sandbox, change_rendering, verify_bytes
 
 BASE_URL = "https://portal.association.example"
 sqlite_only = pytest.mark.parametrize("database", ["sqlite"], indirect=True)
@@ -76,11 +77,11 @@ class IssuedLetter:
 
 
 def query(sql: str) -> list:
-    return db.read(lambda session, _actor: list(session.scalars(sa.text(sql))), system())
+    return db.read(lambda session, _actor: list(session.scalars(sa.text(sql))), system_now())
 
 
 def download(scenario, installation: Installation, letter_id: str) -> IssuedLetter:
-    db.run(log.sign_checkpoint, system(), key=installation.log_key)
+    db.run(log.sign_checkpoint, system_now(), key=installation.log_key)
     issued = db.read(lambda session, _actor: letters.find_letter_issue(session, letter_id), scenario.staff)
     edition = issued.editions[0]
     proof = db.read(lambda session, _actor: verification.get_log_proof(session, issued.id), scenario.staff)
@@ -96,16 +97,16 @@ def open_next_vote(scenario) -> None:
     )
     for member_id in scenario.member_ids:
         arguments = {"campaign_id": scenario.campaign_id, "member_id": member_id, "join": True}
-        db.run(answer_invitation, system(), **arguments)
+        db.run(answer_invitation, system_now(), **arguments)
     scenario.publish("First version.")
     scenario.open(deadline=scenario.staff.at + timedelta(days=2))
 
 
 def assert_log_is_intact(installation: Installation) -> None:
-    db.run(log.sign_checkpoint, system(), key=installation.log_key)
+    db.run(log.sign_checkpoint, system_now(), key=installation.log_key)
     assert (
         db.read(
-            lambda session, _actor: integrity.verify_log(session, installation.log_key), system()
+            lambda session, _actor: integrity.verify_log(session, installation.log_key), system_now()
         ).problems
         == ()
     )
@@ -146,10 +147,14 @@ def test_recovery_after_disk_loss_issues_new_letters_and_old_ones_verify(
     first_letter_id = open_scenario.letter_id
     old_letter = download(open_scenario, installation, first_letter_id)
     issue_id = db.read(
-        lambda session, _actor: letters.find_letter_issue(session, first_letter_id).id, system()
+        lambda session, _actor: letters.find_letter_issue(session, first_letter_id).id, system_now()
     )
     db.run(
-        embargo.set_embargo, open_scenario.staff, issue_id=issue_id, until=system(hours=1).at, confirmed=True
+        embargo.set_embargo,
+        open_scenario.staff,
+        issue_id=issue_id,
+        until=system_now(hours=1).at,
+        confirmed=True,
     )
     open_next_vote(open_scenario)
     backup = back_up(database, installation, tmp_path / "night.zip")
@@ -208,8 +213,8 @@ def test_recovery_keeps_an_overdue_vote_open_and_pages_report_the_log_gap(
     database, open_scenario, installation, create_migrated_installation, tmp_path
 ):
     backup = back_up(database, installation, tmp_path / "night.zip")
-    result = recover(backup, create_migrated_installation("sqlite"), system(days=3))
-    closing.close_due_rounds(system(days=7))
+    result = recover(backup, create_migrated_installation("sqlite"), system_now(days=3))
+    closing.close_due_rounds(system_now(days=7))
     assert open_scenario.now().state == "open"
     assert query("SELECT id FROM message WHERE template = 'recovered'")
 
@@ -246,7 +251,7 @@ def test_recovery_voids_a_reference_number_that_was_being_sealed(
     result = recover(
         back_up(database, installation, tmp_path / "night.zip"), create_migrated_installation("sqlite")
     )
-    issuance.seal_issue(system(), issue_id=reserved.id, installation=result.installation)
+    issuance.seal_issue(system_now(), issue_id=reserved.id, installation=result.installation)
     assert result.recovery.unsealed == (reserved.reference,)
     assert query("SELECT state FROM letter_issue") == ["void"]
 
@@ -258,10 +263,10 @@ def test_recovery_is_repeatable_and_retires_the_old_key(
 ):
     backup = back_up(database, installation, tmp_path / "night.zip")
     open_scenario.sign(0)
-    checkpoint = db.run(log.sign_checkpoint, system(), key=installation.log_key).text
+    checkpoint = db.run(log.sign_checkpoint, system_now(), key=installation.log_key).text
     with_old_keys = with_keys_of(installation, create_migrated_installation("sqlite"))
     with pytest.raises(log.LogInconsistentError, match="--recover"):
-        restore.restore_backup(backup, system(), installation=with_old_keys)
+        restore.restore_backup(backup, system_now(), installation=with_old_keys)
     with pytest.raises(PortalError, match="does not contain a checkpoint"):
         recover(backup, with_old_keys, newest="Not a checkpoint.")
 
@@ -270,16 +275,16 @@ def test_recovery_is_repeatable_and_retires_the_old_key(
         with pytest.raises(TypeError):
             recover(backup, with_old_keys)
     with pytest.raises(log.LogInconsistentError, match="did not finish"):
-        db.run(log.sign_checkpoint, system(), key=open_installation(with_old_keys.settings).log_key)
+        db.run(log.sign_checkpoint, system_now(), key=open_installation(with_old_keys.settings).log_key)
 
     first = recover(backup, with_keys_of(with_old_keys, create_migrated_installation("sqlite")))
     assert [former.checkpoint for former in first.recovery.former] == [checkpoint]
     with pytest.raises(log.LogInconsistentError):
-        db.run(log.sign_checkpoint, system(), key=installation.log_key)
+        db.run(log.sign_checkpoint, system_now(), key=installation.log_key)
 
     with_new_keys = with_keys_of(first.installation, create_migrated_installation("sqlite"))
     with pytest.raises(PortalError, match="--recover"):
-        restore.restore_backup(backup, system(), installation=with_new_keys)
+        restore.restore_backup(backup, system_now(), installation=with_new_keys)
     second = recover(backup, with_new_keys)
     assert second.recovery.series != first.recovery.series
     assert [former.origin for former in second.recovery.former] == [
@@ -291,9 +296,9 @@ def test_recovery_is_repeatable_and_retires_the_old_key(
     keys.rotate_log_key(settings.keys_dir / "log.seed", second.recovery.origin)
     rotated = open_installation(settings)
     open_scenario.sign(0)
-    create.create_backup(tmp_path / "next.zip", system(), installation=rotated, passphrase=PASSPHRASE)
+    create.create_backup(tmp_path / "next.zip", system_now(), installation=rotated, passphrase=PASSPHRASE)
     third = recover(tmp_path / "next.zip", create_migrated_installation("sqlite"))
-    assert len(db.read(recovery.list_recoveries, system())) == 2
+    assert len(db.read(recovery.list_recoveries, system_now())) == 2
     assert_log_is_intact(third.installation)
 
 
@@ -308,12 +313,12 @@ def test_recovery_ends_sessions_and_gives_signers_a_new_link_and_time_to_check(
     for member in range(3):
         scenario.sign(member)
     enqueue_mail(template=outbox.COVER_NOTE)
-    invite(None, system(), email="mistyped@association.example", roles=[Role.administrator])
+    invite(None, system_now(), email="mistyped@association.example", roles=[Role.administrator])
     backup = back_up(database, installation, tmp_path / "night.zip")
     (tmp_path / "checkpoint.last").write_text(installation.log_key.sign(10_000, bytes(32)))
     with pytest.raises(log.LogInconsistentError, match="--recover"):
         restore.restore_backup(
-            backup, system(), installation=create_migrated_installation("sqlite"), passphrase=PASSPHRASE
+            backup, system_now(), installation=create_migrated_installation("sqlite"), passphrase=PASSPHRASE
         )
     result = recover(backup, create_migrated_installation("sqlite"))
     assert result.recovery.former[0].size == 10_000
@@ -330,10 +335,10 @@ def test_recovery_ends_sessions_and_gives_signers_a_new_link_and_time_to_check(
     )
     token = mailer.get_mailer().decrypt(secret)["path"].removeprefix("/sign/")
     assert db.read(links.open_link, requests.anonymous_actor(), token=token).round.id == scenario.round.id
-    closing.close_due_rounds(system(days=1))
+    closing.close_due_rounds(system_now(days=1))
     assert scenario.now().state == "open"
 
-    while delivery.deliver_due(system(minutes=5).at):
+    while delivery.deliver_due(system_now(minutes=5).at):
         pass
     assert set(query("SELECT state FROM message WHERE template LIKE '%recovered'")) == {"sent"}
     client = open_client(result.installation)
@@ -356,11 +361,11 @@ def test_recovery_tells_signatories_of_an_issued_letter_and_warns_before_it_goes
     issue_id = db.fetch(letters.find_letter_issue, open_scenario.letter_id).id
     backup = back_up(database, installation, tmp_path / "night.zip")
     result = recover(backup, create_migrated_installation("sqlite"))
-    while delivery.deliver_due(system(minutes=5).at):
+    while delivery.deliver_due(system_now(minutes=5).at):
         pass
     assert query("SELECT state FROM message WHERE template = 'signoffs/recovered'") == ["sent"] * 3
     with pytest.raises(Conflict, match="restored from a backup"):
-        db.run(embargo.set_embargo, open_scenario.staff, issue_id=issue_id, until=system(hours=1).at)
+        db.run(embargo.set_embargo, open_scenario.staff, issue_id=issue_id, until=system_now(hours=1).at)
     staff = sign_in(result.installation, open_scenario.staff)
     assert "have been lost" in staff.get(f"/issues/{issue_id}/send?lang=en").text
     db.get_database().dispose()
@@ -394,12 +399,14 @@ def test_restored_letter_is_issued_only_after_confirmation(
 def create_archival_copy(scenario, installation: Installation) -> tuple[bytes, str]:
     """Return the first archival copy of the scenario's letter, and its proof."""
     issue_id = db.read(
-        lambda session, _actor: letters.find_letter_issue(session, scenario.letter_id).id, system()
+        lambda session, _actor: letters.find_letter_issue(session, scenario.letter_id).id, system_now()
     )
-    archive.archive_issue(system(), issue_id=issue_id, number=1, installation=installation)
-    db.run(log.sign_checkpoint, system(), key=installation.log_key)
+    archive.archive_issue(system_now(), issue_id=issue_id, number=1, installation=installation)
+    db.run(log.sign_checkpoint, system_now(), key=installation.log_key)
     copy = db.read(letters.get_issue, scenario.staff, issue_id).editions[0].copy
-    proof = db.read(lambda session, _actor: verification.get_log_proof(session, issue_id, copy=1), system())
+    proof = db.read(
+        lambda session, _actor: verification.get_log_proof(session, issue_id, copy=1), system_now()
+    )
     return installation.files.get(copy.file_digest), proof
 
 
@@ -522,7 +529,7 @@ def recover_with_new_keys(database, installation, target: Installation, path: Pa
     current = db.get_database()
     db.set_database(database)
     stamp_revision(database)
-    create.create_backup(path, system(), installation=installation)
+    create.create_backup(path, system_now(), installation=installation)
     db.set_database(current)
     (target.settings.keys_dir / "seal.p12").unlink()
     target = open_installation(replace(target.settings, secret_key="n" * 40))
@@ -539,15 +546,15 @@ def recover_with_new_keys(database, installation, target: Installation, path: Pa
 def test_new_keys_issue_new_letters_and_old_ones_verify(
     database, open_scenario, installation, create_migrated_installation, tmp_path
 ):
-    changes.create_default_seal(system(), installation.settings)
+    changes.create_default_seal(system_now(), installation.settings)
     installation = use_stored_settings(installation).current()
     carry_and_issue(open_scenario, installation)
     old_letter = download(open_scenario, installation, open_scenario.letter_id)
     key = keys.rotate_log_key(installation.settings.keys_dir / "log.seed", installation.log_key.origin)
-    db.run(log.append, system(), KEY_CHANGED, "key", {"vkey": key.vkey, "before": old_letter.vkey})
+    db.run(log.append, system_now(), KEY_CHANGED, "key", {"vkey": key.vkey, "before": old_letter.vkey})
     open_next_vote(open_scenario)
     secret, person_id = totp.new_secret(), open_scenario.staff.person_id
-    db.run(mfa.store_totp_secret, system(), person_id=person_id, secret=secret)
+    db.run(mfa.store_totp_secret, system_now(), person_id=person_id, secret=secret)
 
     target = create_migrated_installation("sqlite")
     new = recover_with_new_keys(database, replace(installation, log_key=key), target, tmp_path / "bare.zip")
@@ -562,7 +569,7 @@ def test_new_keys_issue_new_letters_and_old_ones_verify(
     assert_log_is_intact(new)
     assert db.fetch(mfa.enrolled_factors, person_id).has_second_factor
     with pytest.raises(ValidationError) as rejection:
-        db.run(mfa_verification._use_code, system(), person_id=person_id, code="123456")
+        db.run(mfa_verification._use_code, system_now(), person_id=person_id, code="123456")
     assert "keys were replaced" in rejection.value.problems[0].message.render("en")
 
 
@@ -573,8 +580,8 @@ def test_new_keys_stop_an_uploaded_seal_and_webhooks_until_they_are_replaced(
 ):
     carry_and_issue(open_scenario, installation)
     settings = installation.settings
-    seal = seals.check_upload(fakes.make_certificate_file(), fakes.PASSPHRASE, settings, system().at)
-    db.run(changes.save_seal, system(), settings=settings, seal=seal)
+    seal = seals.check_upload(make_certificate_file(), SEAL_PASSPHRASE, settings, system_now().at)
+    db.run(changes.save_seal, system_now(), settings=settings, seal=seal)
     endpoint = {"url": "http://127.0.0.1:9/", "kinds": (), "loopback": True}
     db.run(webhooks.register_endpoint, open_scenario.staff, secret_key=settings.secrets, **endpoint)
 
@@ -587,12 +594,12 @@ def test_new_keys_stop_an_uploaded_seal_and_webhooks_until_they_are_replaced(
     monkeypatch.setattr(webhook_delivery, "_send_webhook", send)
     deliver = webhook_delivery.make_webhook_handler(new.settings.secrets)
     payload = {"endpoint": query("SELECT id FROM webhook_endpoint")[0], "position": 0}
-    deliver(system(), payload)
+    deliver(system_now(), payload)
     assert not send.called
     assert "cannot be read" in query("SELECT detail FROM webhook_attempt")[0]
     arguments = {"endpoint_id": payload["endpoint"], "secret_key": new.settings.secrets}
-    db.run(webhooks.rotate_endpoint_secret, system(), **arguments)
-    deliver(system(), payload)
+    db.run(webhooks.rotate_endpoint_secret, system_now(), **arguments)
+    deliver(system_now(), payload)
     assert send.called
 
 

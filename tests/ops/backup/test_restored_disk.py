@@ -25,7 +25,7 @@ from portal.letters.verification import service as verification
 from portal.letters.verification.verdict import VerificationStatus
 from portal.ops.backup import restored_disk
 from portal.signoffs.rounds.closing import close_round
-from tests.support.cli.runner import build_environment, restoring_globals, run_command
+from tests.support.cli import build_environment, restoring_globals, run_command
 from tests.support.queued_mail import list_mail
 from tests.support.server_clock import shared_clock
 from tests.support.servers import free_port, running_server

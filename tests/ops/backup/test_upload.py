@@ -23,7 +23,7 @@ from portal.ops.backup.create import create_backup
 from portal.web.installation import INSTALLATION_KEY
 from tests.support.app import create_test_app
 from tests.support.databases import stamp_revision
-from tests.support.members.factories import ASSOCIATION
+from tests.support.factories import ASSOCIATION
 from tests.support.pages import Browser
 
 SYSTEM = system_actor(datetime.now(UTC))

@@ -22,7 +22,7 @@ from portal.worker import make_worker
 from tests.deploy.container_image import read_blueprint
 from tests.support.databases import stamp_revision
 from tests.support.installations import open_test_installation
-from tests.support.ops.recovery import carry_and_issue
+from tests.support.issuing import carry_and_issue
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import create_test_campaign
 

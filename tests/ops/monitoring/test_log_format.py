@@ -15,8 +15,11 @@ from portal.core.ids import new_id
 from portal.jobs import queue
 from portal.ops.monitoring import log_format
 from portal.web.access import PUBLIC
-from tests.identity.accounts import Browser, drain_worker, make_account, make_system_actor
+from tests.identity.accounts import Browser
+from tests.support.actors import system_now
 from tests.support.app import create_test_app
+from tests.support.factories import make_account
+from tests.support.worker import run_worker
 
 EMAIL = "aya@mizuki.example"
 TOKEN = "pQ7-token_that_lets_somebody_in_0123456789abcdef"
@@ -73,7 +76,7 @@ def test_request_id_is_logged_for_the_request_its_job_and_its_email(proxied_app,
         "/reset", data={"csrf_token": token, "email": EMAIL}, headers={"X-Request-Id": request_id}
     )
     assert response.headers.getlist("X-Request-Id") == [request_id]
-    drain_worker(proxied_app)
+    run_worker(proxied_app)
     related = [record for record in parse_events(stream) if record.get("request") == request_id]
     assert [record["event"] for record in related] == ["request", "job", "mail"]
     request, job, mail = related
@@ -111,7 +114,7 @@ def test_application_log_contains_no_personal_data_or_credentials(
     assert browser.client.get("/healthz", headers=headers).status_code == 500
     db.run(
         lambda s, actor: queue.enqueue_job(s, "test.breaks", f"test:{TOKEN}", {}, actor.at),
-        make_system_actor(),
+        system_now(),
     )
     worker = proxied_app.extensions["rensho-worker"]()
     worker._handlers["test.breaks"] = fail

@@ -18,8 +18,10 @@ from portal.jobs import queue
 from portal.jobs.queue import Backlog
 from portal.notifications import outbox
 from portal.ops.monitoring.metrics import MetricsRecorder, get_use_case_label
-from tests.identity.accounts import Browser, make_account, make_system_actor
+from tests.identity.accounts import Browser
+from tests.support.actors import system_now
 from tests.support.app import create_test_app
+from tests.support.factories import make_account
 
 TOKEN = "a-token-for-prometheus-" + "7" * 20
 pytestmark = pytest.mark.app(migrated=True, metrics_token=TOKEN)
@@ -71,7 +73,7 @@ def test_metrics_report_requests_use_cases_queues_and_checks(app):
     make_account("aya@mizuki.example", "水城 彩")
     browser.post("/reset", email="aya@mizuki.example")
     browser.client.get("/reset/a-token-of-somebody")
-    actor = system_actor(make_system_actor().at - timedelta(minutes=5))
+    actor = system_actor(system_now().at - timedelta(minutes=5))
     db.run(lambda s, a: queue.enqueue_job(s, "test", "1", {}, a.at), actor)
     db.run(lambda s, a: queue.enqueue_job(s, "test", "2", {}, a.at + timedelta(days=1)), actor)
     db.run(lambda s, a: log.append(s, a, "jobs:test:done", "x", {}), actor)
@@ -184,8 +186,8 @@ def test_sealing_durations_are_exported_as_a_histogram(monkeypatch, installation
 def test_empty_queues_report_zero_backlog_and_use_case_label_is_dotted_path(database):
     empty = Backlog(0, timedelta(0), 0)
     assert (
-        db.read(queue.get_job_backlog, make_system_actor())
-        == db.read(outbox.get_mail_backlog, make_system_actor())
+        db.read(queue.get_job_backlog, system_now())
+        == db.read(outbox.get_mail_backlog, system_now())
         == empty
     )
     assert get_use_case_label(log.append) == "audit.log.append"

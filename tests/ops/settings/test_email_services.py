@@ -24,13 +24,12 @@ from portal.ops.settings.microsoft import service
 from portal.ops.settings.store import Section
 from portal.ops.system.records import get_records
 from tests.support.app import create_test_app
-from tests.support.members.factories import ASSOCIATION, PASSWORD
+from tests.support.factories import ASSOCIATION, PASSWORD, add_staff
 from tests.support.microsoft import use_microsoft
-from tests.support.ops.fakes import MailServer, running_mail_server
+from tests.support.notifications.relay import MailServer, running_mail_server
 from tests.support.pages import Browser
 from tests.support.servers import free_port
 from tests.support.sessions import restore_step_up
-from tests.support.staff import add_staff
 
 ADMIN = "hana@alliance.example"
 PAGE = "/settings/email"

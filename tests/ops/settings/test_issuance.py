@@ -18,8 +18,8 @@ from portal.ops.jobs import register_jobs
 from portal.ops.settings import changes, seals, store
 from portal.ops.settings.service import use_stored_settings
 from portal.ops.settings.store import Section
+from tests.support.factories import PASSWORD
 from tests.support.installations import open_test_installation
-from tests.support.members.factories import PASSWORD
 from tests.support.ops.seals import SYSTEM, install_seal
 
 pytestmark = pytest.mark.variation

@@ -9,25 +9,26 @@ from portal.letters.installation import open_installation
 from portal.ops.backup import create
 from portal.ops.settings import changes, seals, store
 from portal.ops.settings.service import get_effective_installation
-from tests.support.ops.fakes import PASSPHRASE, make_certificate_file
+from tests.support.actors import system_now
 from tests.support.ops.recovery import PASSPHRASE as BACKUP_PASSPHRASE
-from tests.support.ops.recovery import recover, system
+from tests.support.ops.recovery import recover
+from tests.support.ops.seals import PASSPHRASE, make_certificate_file
 
 
 @pytest.mark.integration
 def test_stored_settings_survive_a_restore(create_migrated_installation, tmp_path):
     source = create_migrated_installation("sqlite")
-    seal = seals.check_upload(make_certificate_file(), PASSPHRASE, source.settings, system().at)
-    db.run(changes.save_seal, system(), settings=source.settings, seal=seal)
+    seal = seals.check_upload(make_certificate_file(), PASSPHRASE, source.settings, system_now().at)
+    db.run(changes.save_seal, system_now(), settings=source.settings, seal=seal)
     values = {"RENSHO_TSA_URLS": "https://tsa.example/"}
     db.run(
         lambda session, _actor: store.write_section(
             session, store.Section.timestamps, values, source.settings.secrets
         ),
-        system(),
+        system_now(),
     )
     path = tmp_path / "backup.rensho"
-    create.create_backup(path, system(), installation=source, passphrase=BACKUP_PASSPHRASE)
+    create.create_backup(path, system_now(), installation=source, passphrase=BACKUP_PASSPHRASE)
 
     target = create_migrated_installation("sqlite")
     target = replace(target, settings=replace(target.settings, secret_key="t" * 40))

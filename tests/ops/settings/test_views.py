@@ -20,8 +20,9 @@ from portal.ops.settings import store, views
 from portal.ops.settings.models import StoredSetting
 from portal.ops.settings.store import Section
 from tests.letters.authorities import FakeAuthorities
-from tests.support.members.factories import ASSOCIATION, PASSWORD
-from tests.support.ops.fakes import PASSPHRASE, make_certificate_file, running_mail_server
+from tests.support.factories import ASSOCIATION, PASSWORD
+from tests.support.notifications.relay import running_mail_server
+from tests.support.ops.seals import PASSPHRASE, make_certificate_file
 from tests.support.ops.settings_pages import ACCOUNT, ADMIN, MAIL, SECRET, SYSTEM, get_current
 from tests.support.pages import Browser
 from tests.support.servers import free_port

@@ -27,9 +27,9 @@ from portal.ops.backup.file_refs import list_required_digests
 from portal.sending.drafts import copy_letter
 from portal.signoffs.corrections import edits
 from portal.web.installation import current_files
+from tests.support.campaigns import change_recipient
+from tests.support.drafting.letters import publish_pdf, upload_pdf
 from tests.support.pdf_files import make_covered_pdf, make_pdf
-from tests.support.scenarios.corrections import change_recipient
-from tests.support.scenarios.finished_pdf import publish_pdf, upload_pdf
 from tests.support.scenarios.office import LETTER
 from tests.support.sending.secretary import Secretary
 

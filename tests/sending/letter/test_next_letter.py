@@ -28,12 +28,12 @@ from portal.signoffs.models import Visibility
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.closing import cancel_round
 from tests.support.drafting.letters import FINISHED
-from tests.support.locks import record_locks
 from tests.support.scenarios.office import LETTER
 from tests.support.scenarios.voting_site import Site
 from tests.support.sending.link_visitor import JANE, YAMADA, Visitor
 from tests.support.sending.review_page import press
 from tests.support.sending.secretary import NEW, Secretary
+from tests.support.statements import record_locks
 
 BOB = "bob@acme.example"
 TITLED = read_signer_table(f"Company,Name,Job title,Email\nAcme,Jane Smith,Head of Rights,{JANE}").signers

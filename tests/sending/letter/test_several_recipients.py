@@ -7,7 +7,8 @@ from portal.campaigns.recipients import normalize_addressee, parse_recipients
 from portal.drafting import service as drafting
 from portal.drafting.imports.addressees import detect_addressee
 from portal.drafting.imports.reader import import_text
-from tests.support.sending.link_visitor import Visitor, read_mail
+from tests.support.queued_mail import read_mail
+from tests.support.sending.link_visitor import Visitor
 from tests.support.sending.review_page import open_review
 from tests.support.sending.secretary import Secretary
 

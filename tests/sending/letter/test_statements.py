@@ -13,7 +13,7 @@ from portal.core.errors import ValidationError
 from portal.letters.preflight.service import check_statement
 from portal.letters.record.schema import Consent, ScheduledWork
 from portal.signoffs.rounds.closing import cancel_round
-from tests.support.sending.addressee import set_addressee
+from tests.support.scenarios.office import set_addressee
 from tests.support.sending.review_page import open_review
 
 

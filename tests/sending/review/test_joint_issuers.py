@@ -22,12 +22,11 @@ from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.sign_on.supporters import accept_as_member
 from portal.signoffs.voiding.service import void_approval
 from portal.works.forms import WorkForm
+from tests.support.queued_mail import read_mail
 from tests.support.scenario import make_answer
-from tests.support.scenarios.office import LETTER
-from tests.support.sending.addressee import set_addressee
-from tests.support.sending.link_visitor import JANE, YAMADA, read_mail, revise
+from tests.support.scenarios.office import LETTER, list_rounds, set_addressee
+from tests.support.sending.link_visitor import JANE, YAMADA, revise
 from tests.support.sending.review_page import open_review, press
-from tests.support.sending.sent_rounds import list_rounds
 from tests.support.sending.signatories import list_choices, list_signatories, sign
 from tests.support.sending.terms import reopen_review
 from tests.support.signoffs.review_form import read_review_form

@@ -26,9 +26,9 @@ from portal.works.submissions.service import submit_list
 from tests.letters.list_checks import PUBLISHED_LIST, answer_match, cite_list, record_check
 from tests.support.actors import make_actor
 from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.scenarios.office import list_rounds
 from tests.support.sending.link_visitor import Visitor
 from tests.support.sending.review_page import open_review, press
-from tests.support.sending.sent_rounds import list_rounds
 
 LINES = "ACME, Jane Smith, jane@acme.example\nDelta GmbH, Dirk Roth, dirk@delta.example"
 CITED = {**PUBLISHED_LIST, "method": "unambiguous-or-confirmed"}

@@ -28,8 +28,9 @@ from portal.signoffs.sign_on.lifecycle import expects_supporters
 from portal.signoffs.sign_on.models import SignOnRequest
 from portal.signoffs.sign_on.supporters import list_supporters
 from tests.signoffs.views.browsing import Page
-from tests.support.sending.sign_on_visitor import DETAILS, Visitor, open_link, read_emails
-from tests.support.signoffs.requests import anonymous_actor
+from tests.support.actors import anonymous_actor
+from tests.support.queued_mail import read_emails
+from tests.support.sending.sign_on_visitor import DETAILS, Visitor, open_link
 
 
 def list_states(office):

@@ -7,8 +7,9 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.rounds.progress import list_rounds_to_report
 from portal.signoffs.sign_on import links
+from tests.support.queued_mail import read_emails
 from tests.support.sending.review_page import open_review, press
-from tests.support.sending.sign_on_visitor import Visitor, read_emails
+from tests.support.sending.sign_on_visitor import Visitor
 from tests.support.signoffs.review_form import read_review_form
 
 

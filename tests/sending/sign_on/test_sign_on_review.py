@@ -39,11 +39,11 @@ from portal.signoffs.sign_on.lifecycle import purge_requests
 from portal.signoffs.signed_works.entries import list_entries
 from portal.signoffs.voiding.service import void_approval
 from portal.status import exports
-from tests.support.scenarios.images import make_image
+from tests.support.factories import configure
+from tests.support.images import make_image
+from tests.support.queued_mail import read_mail
 from tests.support.scenarios.sign_on_desk import Desk
-from tests.support.sending.link_visitor import read_mail
 from tests.support.sessions import client_for
-from tests.support.signoffs.requests import configure
 
 
 @pytest.fixture

@@ -13,9 +13,10 @@ from portal.rehearsal import scenario
 from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.rounds.reminders import list_supporters_to_remind
+from tests.support.queued_mail import read_mail
 from tests.support.scenarios.sign_on_desk import Desk
 from tests.support.scenarios.unticking import Unticking
-from tests.support.sending.link_visitor import Visitor, read_mail
+from tests.support.sending.link_visitor import Visitor
 from tests.support.signoffs.review_form import read_review_form
 
 NOVA, TIDE = "pat@nova.example", "pat@tide.example"

@@ -20,9 +20,10 @@ from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.rounds.frame import list_issuer_ids
 from tests.api.scenario import create_api_client
 from tests.bench.query_counter import count_queries
-from tests.support.member_import import import_members
-from tests.support.sending.link_visitor import JANE, Visitor, read_mail
+from tests.support.queued_mail import read_mail
+from tests.support.sending.link_visitor import JANE, Visitor
 from tests.support.sessions import restore_step_up
+from tests.support.table_imports import import_members
 
 
 def signer_for(company, email="kim@office.example", **changes):

@@ -20,9 +20,10 @@ from portal.sending.drafts import save_signers, suggest_signers
 from portal.sending.signers import Signer
 from portal.signoffs.requests import service as requests
 from tests.support.actors import make_actor
-from tests.support.member_import import import_members
+from tests.support.queued_mail import read_mail
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import JANE, read_mail
+from tests.support.sending.link_visitor import JANE
+from tests.support.table_imports import import_members
 
 BOB, EVE = "bob@acme.example", "eve@acme.example"
 LINE = f"Acme, Inc., Bob Ray, Director, {BOB}"

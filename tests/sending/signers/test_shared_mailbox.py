@@ -10,9 +10,10 @@ from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
 from portal.members.registry.service import edit_member, load_member
 from portal.members.registry.validation import MemberRow
 from portal.sending import drafts
+from tests.support.queued_mail import read_mail
 from tests.support.scenarios.status_page import ACME
 from tests.support.sending.colleagues import get_signer, set_contact, settle_endings
-from tests.support.sending.link_visitor import JANE, Visitor, read_mail, revise
+from tests.support.sending.link_visitor import JANE, Visitor, revise
 
 INFO = "legal@acme.example"
 ANSWER = {"title": "Counsel", "naming": "public"}

@@ -14,9 +14,10 @@ from portal.sending.signers import read_signer_table
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.closing import abandon_letter, close_due_rounds
 from tests.support.arguments import circulation_arguments
+from tests.support.queued_mail import read_mail
 from tests.support.scenarios.office import LETTER
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import JANE, Visitor, read_mail
+from tests.support.sending.link_visitor import JANE, Visitor
 from tests.support.sending.secretary import NEW
 
 pytestmark = pytest.mark.variation

@@ -14,7 +14,8 @@ from portal.people.listing import list_people
 from portal.sending.drafts import list_signers, save_signers
 from portal.sending.signers import Signer
 from portal.signoffs.requests import service as requests
-from tests.support.sending.link_visitor import Visitor, find_last, read_mail, revise
+from tests.support.queued_mail import find_last, read_mail
+from tests.support.sending.link_visitor import Visitor, revise
 from tests.support.sending.review_page import click
 from tests.support.sessions import client_for
 from tests.support.signing import read_submission

@@ -4,9 +4,10 @@ import pytest
 
 from portal.core.errors import Conflict
 from portal.core.permissions import Role
+from tests.support.factories import configure
+from tests.support.queued_mail import read_mail
 from tests.support.scenarios.ways_in import COMPANY_ACCEPT, RECORDED
-from tests.support.sending.link_visitor import JANE, read_mail
-from tests.support.signoffs.requests import configure
+from tests.support.sending.link_visitor import JANE
 
 RIN = "rin@acme.example"
 

@@ -18,11 +18,12 @@ from portal.letters.pdf.approval import ApprovalDetails
 from portal.letters.pdf.letter import render_text_pdf
 from portal.signoffs.answers import exhibits
 from tests.support.app import client_of, submit
+from tests.support.factories import configure
 from tests.support.letters.form_records import RECORD
 from tests.support.pdf.poppler import extract_pdf_pages, extract_pdf_text, strip_whitespace
 from tests.support.pdf_files import make_pdf
-from tests.support.sending.link_visitor import YAMADA, Visitor, circulate, execute
-from tests.support.signoffs.requests import configure
+from tests.support.rows import execute
+from tests.support.sending.link_visitor import YAMADA, Visitor, circulate
 
 pytestmark = pytest.mark.integration
 

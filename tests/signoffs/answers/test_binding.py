@@ -26,10 +26,10 @@ from portal.signoffs.rounds.closing import abandon_letter, cancel_round, close_r
 from portal.signoffs.rounds.frame import digest_frame
 from portal.signoffs.tally import current_signoffs
 from tests.support.installations import open_test_installation
+from tests.support.notifications.queue import MAIL
 from tests.support.scenario import AT, DUE, LATER
 from tests.support.scenarios.voting_site import SIGN, open_vote
 from tests.support.sessions import restore_step_up
-from tests.support.signoffs.email_samples import MAIL
 
 OTHER_ADDRESSEE = "Somebody Else Entirely, Inc."
 

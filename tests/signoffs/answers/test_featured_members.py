@@ -17,7 +17,9 @@ from portal.signoffs.rounds.closing import close_round
 from tests.signoffs.views.browsing import Page
 from tests.support.actors import make_actor
 from tests.support.pdf.poppler import extract_pdf_text
-from tests.support.sending.link_visitor import JANE, Visitor, circulate, execute, read_mail
+from tests.support.queued_mail import read_mail
+from tests.support.rows import execute
+from tests.support.sending.link_visitor import JANE, Visitor, circulate
 from tests.support.sending.signatories import sign
 
 DIRK, DANA = "dirk@delta.example", "dana@delta.example"

@@ -13,7 +13,7 @@ from portal.signoffs.answers.preparation import get_latest_prepared_answer, prep
 from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.tally import current_signoffs
 from tests.support.scenario import CONSENTS
-from tests.support.signoffs.preparation import add_colleague, set_two_person_rule
+from tests.support.signoffs.rounds import add_colleague, set_two_person_rule
 
 
 @pytest.fixture

@@ -26,8 +26,9 @@ from portal.signoffs.rounds import freezing
 from portal.signoffs.rounds.closing import close_round
 from tests.support.arguments import make_offline_entry
 from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.queued_mail import read_mail
 from tests.support.sending import sign_on_visitor as sign_on
-from tests.support.sending.link_visitor import JANE, read_mail, revise
+from tests.support.sending.link_visitor import JANE, revise
 from tests.support.sending.signatories import list_choices, list_signatories, sign
 
 SIGNERS = LetterOptions(signatories=SignatoryStyle.signers)

@@ -9,9 +9,10 @@ from portal.campaigns.sharing import hide
 from portal.evidence import service as evidence
 from portal.evidence.models import Exhibit
 from tests.support.app import client_of
-from tests.support.sending.link_visitor import Visitor, circulate, execute
+from tests.support.factories import configure
+from tests.support.rows import execute
+from tests.support.sending.link_visitor import Visitor, circulate
 from tests.support.signing import read_submission
-from tests.support.signoffs.requests import configure
 
 pytestmark = pytest.mark.integration
 STAGES = ["signing", pytest.param("comments", marks=pytest.mark.variation)]

@@ -14,8 +14,9 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.requests.stage import build_round_stage
 from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
+from tests.support.queued_mail import read_mail
 from tests.support.scenarios.signer_names import ANSWER, SignerNames
-from tests.support.sending.link_visitor import JANE, Visitor, read_mail, revise
+from tests.support.sending.link_visitor import JANE, Visitor, revise
 from tests.support.sessions import client_for
 
 NEW = "Jane Smyth"

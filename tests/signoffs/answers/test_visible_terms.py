@@ -4,8 +4,8 @@ import lxml.html
 
 from portal.signoffs import consents
 from tests.signoffs.views.browsing import open_link
+from tests.support.campaigns import change_recipient
 from tests.support.scenarios import voting_site
-from tests.support.scenarios.corrections import change_recipient
 from tests.support.scenarios.link_signer import request_signer
 from tests.support.sending import sign_on_visitor
 

@@ -16,10 +16,10 @@ from portal.signoffs import tally
 from portal.signoffs.corrections.recipient_names import compare_recipients, has_moved
 from portal.signoffs.disclosure.passages import list_letter_texts
 from portal.signoffs.rounds import frame
-from tests.support.address_blocks import ADDRESSEE, BLOCKS, FIELDS, with_block
+from tests.support.campaigns import ADDRESSEE, BLOCKS, FIELDS, change_recipient, with_block
 from tests.support.installations import open_test_installation
 from tests.support.scenario import AT, CONSENTS
-from tests.support.scenarios.corrections import WINDOW, change_recipient, confirm, propose_recipient
+from tests.support.scenarios.corrections import WINDOW, confirm, propose_recipient
 
 
 def edit_line(language, old, new):

@@ -27,10 +27,11 @@ from portal.signoffs.rounds import progress
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from tests.support.actors import make_actor
-from tests.support.scenarios.corrections import change_recipient
+from tests.support.campaigns import change_recipient
+from tests.support.notifications.queue import enter_server
+from tests.support.queued_mail import read_mail
 from tests.support.scenarios.shared_draft import read_form
-from tests.support.sending.link_visitor import JANE, read_mail
-from tests.support.sending.mail_server import enter_server
+from tests.support.sending.link_visitor import JANE
 
 pytestmark = pytest.mark.both_databases
 

@@ -1,7 +1,8 @@
 """Staff and signers are told what a corrected recipient does to anything recipient-only."""
 
 from portal import db
-from tests.support.scenarios.corrections import HOUR, change_recipient, correct_address
+from tests.support.campaigns import change_recipient
+from tests.support.scenarios.corrections import HOUR, correct_address
 from tests.support.scenarios.sign_on_desk import Desk
 
 

@@ -26,12 +26,13 @@ from portal.works.fields.work import WorkKind, WorkListing, WorkRow
 from portal.works.lists.service import reopen_list, replace_rows
 from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.service import submit_list
+from tests.support.campaigns import change_recipient
 from tests.support.db_snapshots import restore_snapshot, save_snapshot
 from tests.support.installations import open_test_installation
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import AT, CONSENTS, build_scenario, make_answer
 from tests.support.scenarios import offline_answers
-from tests.support.scenarios.corrections import WINDOW, change_recipient, confirm, propose_recipient
+from tests.support.scenarios.corrections import WINDOW, confirm, propose_recipient
 from tests.support.tiers import sample_size
 
 FIRST = {"names": {"en": "Lumora Ltd"}, "address": {"en": ["1 Quay Street"]}, "cc": ["Dana Roe, Orvane"]}

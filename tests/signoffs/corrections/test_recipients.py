@@ -22,16 +22,11 @@ from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.rounds import frame
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.sign_on import supporters
+from tests.support.campaigns import change_recipient
 from tests.support.installations import open_test_installation
 from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.scenario import AT, BOTH_LEVELS, CONSENTS, make_answer
-from tests.support.scenarios.corrections import (
-    WINDOW,
-    change_recipient,
-    confirm,
-    propose_recipient,
-    submit_objection,
-)
+from tests.support.scenarios.corrections import WINDOW, confirm, propose_recipient, submit_objection
 
 ADDRESS = {"en": ["131 Queen Street"]}
 

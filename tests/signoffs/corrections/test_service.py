@@ -23,9 +23,8 @@ from portal.signoffs.rounds.earlier_signers import list_earlier_signers
 from portal.signoffs.rounds.freezing import freeze_for_issue
 from portal.signoffs.tally import get_approval_timeline, get_pending_approvals, get_tally
 from portal.status.progress import MemberProgress, get_campaign_status, load_board_rows
-from tests.support.dismissal import dismiss_requests
-from tests.support.locks import record_locks
 from tests.support.queued_mail import list_mail
+from tests.support.races import run_concurrently
 from tests.support.scenario import AT, CONSENTS, DEADLINE
 from tests.support.scenarios.corrections import (
     HOUR,
@@ -36,7 +35,8 @@ from tests.support.scenarios.corrections import (
     propose,
     submit_objection,
 )
-from tests.support.scenarios.races import run_concurrently
+from tests.support.signoffs.requests import dismiss_requests
+from tests.support.statements import record_locks
 
 WINDOW_END = AT + WINDOW
 TICK = timedelta(microseconds=1)

@@ -17,10 +17,11 @@ from portal.signoffs.rounds.closing import close_round
 from tests.signoffs.views.browsing import Page
 from tests.support.actors import make_actor
 from tests.support.app import client_of
+from tests.support.factories import configure
+from tests.support.queued_mail import read_mail
 from tests.support.scenarios.office import ROLES
-from tests.support.sending.link_visitor import JANE, Visitor, circulate, read_mail
+from tests.support.sending.link_visitor import JANE, Visitor, circulate
 from tests.support.sessions import client_for
-from tests.support.signoffs.requests import configure
 from tests.support.stubs import replace_function
 
 

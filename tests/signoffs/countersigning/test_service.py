@@ -15,11 +15,12 @@ from portal.signoffs.countersigning.service import preview_countersignature
 from portal.signoffs.rounds import separation_of_duties
 from portal.signoffs.rounds.extension import extend_round
 from portal.signoffs.tally import current_signoffs
+from tests.support.installations import MemoryFileStore
 from tests.support.scenario import DUE, LATER, STAFF
 from tests.support.scenarios import corrections, offline_answers
 from tests.support.scenarios.offline_answers import LATER as RECORDED_AT
-from tests.support.scenarios.offline_answers import MemoryFileStore, record_answer
-from tests.support.signoffs.separation import enable_separation_of_duties
+from tests.support.scenarios.offline_answers import record_answer
+from tests.support.signoffs.rounds import enable_separation_of_duties
 
 pytestmark = pytest.mark.both_databases
 

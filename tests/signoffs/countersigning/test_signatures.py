@@ -18,7 +18,7 @@ from portal.privacy.data_export import export_personal_data
 from portal.signoffs.countersigning import signatures
 from portal.signoffs.models import Countersignature
 from tests.support.installations import open_test_installation
-from tests.support.letters.countersigning import sign_and_issue
+from tests.support.issuing import sign_and_issue
 
 
 @pytest.fixture

@@ -31,9 +31,9 @@ from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.lists.service import replace_rows
 from portal.works.submissions.service import submit_list
 from tests.support.actors import make_actor
+from tests.support.campaigns import change_recipient
 from tests.support.db_snapshots import fill_or_restore
 from tests.support.scenario import AT, CATEGORIES, STAFF, build_scenario, create_test_campaign
-from tests.support.scenarios.corrections import change_recipient
 
 COMPANIES, OFFICERS, ROWS = 4, 3, 2
 

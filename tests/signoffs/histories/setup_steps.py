@@ -43,8 +43,8 @@ from tests.signoffs.histories.expected import CampaignModel, ExpectedLetter, Exp
 from tests.signoffs.histories.invariants import InvariantChecks
 from tests.signoffs.histories.strategies import MEMBER_INDEX
 from tests.signoffs.histories.vote import AnswerContent, DisplayedState
+from tests.support.factories import configure
 from tests.support.scenario import AT
-from tests.support.signoffs.requests import configure
 
 STEPS = 50
 """The number of steps in a complete history."""

@@ -37,7 +37,7 @@ from tests.signoffs.histories.setup_steps import BaseCampaignMachine
 from tests.signoffs.histories.strategies import MEMBER_INDEX
 from tests.signoffs.histories.vote import AnswerContent, DisplayedState, ExpectedSignoff
 from tests.support.arguments import countersigning_arguments, make_submitted
-from tests.support.signoffs.requests import read_secret
+from tests.support.queued_mail import read_secret
 
 _NAMING = st.sampled_from(["public", "addressee", "unnamed"])
 _DECISION = st.sampled_from(["accept", "accept", "reject"])

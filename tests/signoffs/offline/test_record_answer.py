@@ -15,10 +15,10 @@ from portal.signoffs.signed_works.earlier_lists import provide_list
 from portal.signoffs.signed_works.signing_list import parse_titles
 from portal.works.formats.doubts import UNANSWERED
 from tests.signoffs.views.browsing import Page, answer_questions, read_questions
-from tests.support.scenarios.office import LINES
-from tests.support.sending.link_visitor import JANE, Visitor, read_mail, revise
+from tests.support.queued_mail import read_mail
+from tests.support.scenarios.office import ACME, KIM, LINES, ORLA, add_second_staff
+from tests.support.sending.link_visitor import JANE, Visitor, revise
 from tests.support.sending.signatories import list_signatories
-from tests.support.sending.staff_colleague import ACME, KIM, ORLA, add_colleague
 
 pytestmark = pytest.mark.integration
 APPROVE, EMAIL = "Record approval and authority to send", "Yes, add us. <b>Jane</b>"
@@ -59,7 +59,7 @@ def open_receipt(office, view, page):
 
 
 def test_emailed_yes_takes_one_short_form_and_a_colleague_confirms_it(office_site, office, staff):
-    view, colleague = send(office), add_colleague(office)
+    view, colleague = send(office), add_second_staff(office)
     form = open_form(staff, view)
     assert count_visible_words(form) <= 120
     assert "Revision 1" in form.text
@@ -91,7 +91,7 @@ def test_naming_must_be_chosen(office, staff):
 
 def test_listing_must_be_chosen_if_there_is_a_list(letter, staff):
     view = send(letter)
-    add_colleague(letter)
+    add_second_staff(letter)
     form = open_form(staff, view)
     assert not form.html.xpath("//input[@name='listing'][@required]")
     upload = form.open(form.html.xpath("//a[.='Add a works list']/@href")[0])
@@ -169,7 +169,7 @@ def test_company_keeps_its_name_off_the_letter_after_signing_has_closed(app, off
 
 def test_titles_are_recorded_with_the_answer_or_not_at_all(letter, staff):
     view = send(letter)
-    add_colleague(letter)
+    add_second_staff(letter)
     page = open_form(staff, view).press(APPROVE, naming="public", works_titles="1. Sun\n2. Moon\netc.")
     assert "Listing of works : Select" in page.text
     page = page.press(APPROVE, listing="public")
@@ -183,7 +183,7 @@ def test_titles_are_recorded_with_the_answer_or_not_at_all(letter, staff):
 
 def test_staff_list_a_marked_line_only_if_the_company_said_so(letter, staff):
     view = send(letter)
-    add_colleague(letter)
+    add_second_staff(letter)
     fields = {"naming": "public", "listing": "public", "pasted": EMAIL}
     page = open_form(staff, view).press(APPROVE, works_titles="Films:\nSun (confidential)", **fields)
     page = page.press("List them")

@@ -13,10 +13,11 @@ from portal.signoffs.answers import reversals
 from portal.signoffs.requests.privacy import erase_signer
 from portal.signoffs.voiding.service import review_approvals, void_approval
 from tests.support.app import client_of
+from tests.support.installations import MemoryFileStore
+from tests.support.queued_mail import read_mail
 from tests.support.scenario import CONSENTS, start_of_minute
 from tests.support.scenarios import corrections
-from tests.support.scenarios.offline_answers import LATER, MemoryFileStore, add_user, confirm, record_answer
-from tests.support.sending.link_visitor import read_mail
+from tests.support.scenarios.offline_answers import LATER, add_user, confirm, record_answer
 from tests.support.signoffs.requests import EMAIL, open_vote, send_request
 
 OTHER = "desk@association.example"

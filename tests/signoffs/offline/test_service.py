@@ -39,18 +39,18 @@ from portal.signoffs.signed_works.earlier_lists import provide_list
 from portal.signoffs.signed_works.entries import list_entries
 from portal.signoffs.tally import list_signoff_history
 from portal.works.fields.work import WorkRow
+from tests.support.installations import MemoryFileStore
+from tests.support.queued_mail import read_emails
+from tests.support.races import run_concurrently
 from tests.support.scenario import AT, CONSENTS, STRICT, make_submission
 from tests.support.scenarios.offline_answers import (
     LATER,
     PDF,
-    MemoryFileStore,
     add_user,
     confirm,
     get_current_signoffs,
     record_answer,
 )
-from tests.support.scenarios.races import run_concurrently
-from tests.support.sending.sign_on_visitor import read_emails
 
 
 def list_emails(template):

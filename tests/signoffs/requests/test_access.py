@@ -29,25 +29,25 @@ from portal.tasks import service as tasks
 from portal.web.access import PUBLIC, get_endpoint_access
 from portal.wiring.current_user import load_user
 from portal.works.lists.signed import explain_list_lock
+from tests.support.actors import anonymous_actor
 from tests.support.app import submit
-from tests.support.dismissal import dismiss_requests
+from tests.support.factories import PASSWORD
+from tests.support.queued_mail import read_secret
 from tests.support.rows import insert
 from tests.support.scenario import create_test_campaign
 from tests.support.scenarios.corrections import add_second_staff_user, amend
 from tests.support.scenarios.link_signer import actor_at, get_signer_actor
 from tests.support.sessions import ensure_authenticator, start_test_session
-from tests.support.signoffs.request_signers import sign
 from tests.support.signoffs.requests import (
     EMAIL,
-    PASSWORD,
-    anonymous_actor,
     answer,
     client_with,
     create_account,
+    dismiss_requests,
     manage,
     open_vote,
-    read_secret,
     send_request,
+    sign,
     start_code_session,
 )
 

@@ -10,18 +10,12 @@ from portal.identity.login.password_reset import request_password_reset
 from portal.identity.people.emails import notify_password_changed
 from portal.identity.people.service import find_person
 from portal.signoffs.requests.codes import open_code_session
+from tests.support.actors import anonymous_actor
 from tests.support.audit.accountless import check_accountless_emails
 from tests.support.audit.contents import read_emails
 from tests.support.audit.readers import run_worker
 from tests.support.queued_mail import list_mail
-from tests.support.signoffs.requests import (
-    EMAIL,
-    anonymous_actor,
-    create_account,
-    get_code,
-    send_request,
-    start_code_session,
-)
+from tests.support.signoffs.requests import EMAIL, create_account, get_code, send_request, start_code_session
 
 pytestmark = pytest.mark.variation
 

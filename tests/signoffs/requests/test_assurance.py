@@ -21,17 +21,16 @@ from portal.signoffs.requests.links import open_link
 from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.seat_check import needs_second_person
 from portal.wiring.step_up import find_recent_step_up
+from tests.support.actors import anonymous_actor
 from tests.support.app import submit
-from tests.support.dismissal import dismiss_requests
+from tests.support.factories import PASSWORD, configure
 from tests.support.scenarios import corrections
 from tests.support.sessions import ensure_authenticator, start_test_session
 from tests.support.signoffs.requests import (
-    PASSWORD,
-    anonymous_actor,
     answer,
     client_with,
-    configure,
     create_account,
+    dismiss_requests,
     manage,
     open_vote,
     prove_address,

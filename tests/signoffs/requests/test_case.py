@@ -22,18 +22,12 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.links import open_link
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.recipients import list_letter_signers
+from tests.support.actors import anonymous_actor
 from tests.support.arguments import sending_arguments
+from tests.support.factories import configure
 from tests.support.letters.issued import SILENT, is_accessible, issue_letter
 from tests.support.scenario_snapshots import run_or_restore
-from tests.support.signoffs.requests import (
-    EMAIL,
-    anonymous_actor,
-    client_with,
-    configure,
-    latest_token,
-    send_request,
-    start_code_session,
-)
+from tests.support.signoffs.requests import EMAIL, client_with, latest_token, send_request, start_code_session
 
 SUCCESSOR = "successor@company.example"
 

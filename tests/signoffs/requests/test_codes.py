@@ -20,14 +20,14 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.privacy import erase_signer
 from portal.signoffs.requests.recipients import list_round_recipients
 from tests.bench.query_counter import count_queries
-from tests.support.dismissal import dismiss_requests
+from tests.support.actors import anonymous_actor
+from tests.support.factories import configure
 from tests.support.rows import insert
 from tests.support.sessions import ensure_authenticator
 from tests.support.signoffs.requests import (
     EMAIL,
-    anonymous_actor,
-    configure,
     create_account,
+    dismiss_requests,
     get_code,
     latest_token,
     manage,

@@ -19,7 +19,9 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.rounds.extension import extend_round
 from portal.works.lists.service import replace_rows
-from tests.support.queued_mail import list_mail
+from tests.support.actors import anonymous_actor
+from tests.support.factories import configure
+from tests.support.queued_mail import list_mail, read_mail
 from tests.support.scenarios.link_signer import actor_at
 from tests.support.sending.colleagues import (
     LENA,
@@ -32,9 +34,9 @@ from tests.support.sending.colleagues import (
     set_contact,
     settle_endings,
 )
-from tests.support.sending.link_visitor import JANE, Visitor, circulate, read_mail, revise
+from tests.support.sending.link_visitor import JANE, Visitor, circulate, revise
 from tests.support.sending.review_page import open_review, press
-from tests.support.signoffs.requests import anonymous_actor, configure, start_code_session
+from tests.support.signoffs.requests import start_code_session
 
 
 def list_recipients(template):

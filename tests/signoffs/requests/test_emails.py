@@ -7,7 +7,8 @@ from portal import db
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
-from tests.support.signoffs.requests import EMAIL, anonymous_actor, open_vote, send_request
+from tests.support.actors import anonymous_actor
+from tests.support.signoffs.requests import EMAIL, open_vote, send_request
 
 pytestmark = pytest.mark.variation
 

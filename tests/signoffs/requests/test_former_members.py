@@ -23,11 +23,12 @@ from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.reminders import send_link, send_manual_reminders
 from portal.signoffs.signed_works.entries import list_entries
+from tests.support.queued_mail import read_mail
 from tests.support.scenarios.corrections import confirm, propose_recipient
 from tests.support.scenarios.link_signer import actor_at
 from tests.support.scenarios.status_page import ACME, Status
 from tests.support.sending.colleagues import OMAR, add_colleague, get_token, is_live
-from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, circulate, read_mail, revise
+from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, circulate, revise
 from tests.support.sessions import client_for
 from tests.support.signoffs.requests import create_account, start_code_session
 

@@ -24,18 +24,18 @@ from portal.signoffs.corrections.objections import object_to_amendments
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.endings import settle_ending
 from portal.signoffs.requests.recipients import list_round_recipients
+from tests.support.actors import proven_invitee
+from tests.support.factories import PASSWORD
 from tests.support.letters.issued import issue_open_vote
+from tests.support.queued_mail import read_secret
 from tests.support.scenario import create_test_campaign
 from tests.support.scenarios.link_signer import get_signer_actor
 from tests.support.sessions import client_for
 from tests.support.signoffs.requests import (
     EMAIL,
-    PASSWORD,
     latest_token,
     manage,
     open_vote,
-    proven_invitee,
-    read_secret,
     send_request,
     start_code_session,
 )

@@ -12,14 +12,10 @@ from portal.signoffs.answers import company_names, participation
 from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.requests import codes
 from portal.signoffs.requests.grants import declare_authority
+from tests.support.actors import anonymous_actor
+from tests.support.factories import configure
 from tests.support.scenarios.link_signer import get_signer_actor
-from tests.support.signoffs.requests import (
-    anonymous_actor,
-    answer,
-    configure,
-    send_request,
-    start_code_session,
-)
+from tests.support.signoffs.requests import answer, send_request, start_code_session
 
 
 def test_link_to_another_letter_cannot_read_declare_or_hand_over(app, vote):

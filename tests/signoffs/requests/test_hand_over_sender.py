@@ -11,7 +11,8 @@ from portal.sending.signers import Signer
 from portal.signoffs.models import Signoff
 from portal.signoffs.receipts.labels import describe_receipt_authority
 from portal.signoffs.requests import service as requests
-from tests.support.sending.link_visitor import Visitor, read_mail
+from tests.support.queued_mail import read_mail
+from tests.support.sending.link_visitor import Visitor
 
 MAILBOX, PRESIDENT = "info@advisers.example", "hana@acme.example"
 

@@ -11,8 +11,11 @@ from portal.members.invitations.referrals import redirect_invitation
 from portal.members.invitations.service import resend_invitation
 from portal.signoffs.requests.service import renew_link
 from portal.signoffs.rounds.reminders import send_link
-from tests.support.sending.link_visitor import JANE, YAMADA, find_last, read_mail
-from tests.support.signoffs.requests import PASSWORD, anonymous_actor, configure, create_account
+from tests.support.actors import anonymous_actor
+from tests.support.factories import PASSWORD, configure
+from tests.support.queued_mail import find_last, read_mail
+from tests.support.sending.link_visitor import JANE, YAMADA
+from tests.support.signoffs.requests import create_account
 
 
 @pytest.fixture

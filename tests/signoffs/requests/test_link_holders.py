@@ -26,13 +26,16 @@ from portal.signoffs.requests import service as requests
 from portal.web.access import PUBLIC, get_endpoint_access
 from portal.works.claims.emails import ask_claimants, find_askable_claims
 from portal.works.submissions.review import return_submission
+from tests.support.actors import anonymous_actor
 from tests.support.app import submit
 from tests.support.arguments import circulation_arguments
 from tests.support.drafting.word_editor import read_part
+from tests.support.factories import configure
+from tests.support.queued_mail import read_secret
 from tests.support.scenarios.office import LETTER
 from tests.support.sending.link_holders import JANE, LINES, OMAR, YUI, Holder, read_emails
 from tests.support.sending.link_visitor import Visitor
-from tests.support.signoffs.requests import anonymous_actor, configure, latest_token, read_secret
+from tests.support.signoffs.requests import latest_token
 
 
 def open_link(token):

@@ -20,18 +20,11 @@ from portal.signoffs.rounds.closing import abandon_letter, cancel_round, close_r
 from portal.signoffs.rounds.reminders import send_link
 from portal.signoffs.rounds.terms import RoundTerms
 from tests.support.app import client_of
+from tests.support.factories import configure
+from tests.support.queued_mail import find_last, read_mail
+from tests.support.rows import execute
 from tests.support.scenarios.office import LINES
-from tests.support.sending.link_visitor import (
-    JANE,
-    YAMADA,
-    Visitor,
-    circulate,
-    execute,
-    find_last,
-    read_mail,
-    revise,
-)
-from tests.support.signoffs.requests import configure
+from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, circulate, revise
 
 
 def manage(office, use_case, **arguments):

@@ -12,8 +12,7 @@ from portal.web.form_recovery import capture_form
 from tests.support.app import submit
 from tests.support.scenarios.link_signer import get_signer_actor
 from tests.support.sessions import client_for
-from tests.support.signoffs.request_signers import sign
-from tests.support.signoffs.requests import EMAIL, client_with, send_request, start_code_session
+from tests.support.signoffs.requests import EMAIL, client_with, send_request, sign, start_code_session
 
 DELAYED = "Email is delayed at the moment."
 

@@ -14,15 +14,15 @@ from portal.members.people.appointments import clear_appointee
 from portal.signoffs.requests import grants, links, mailbox
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureRequest
-from tests.support.dismissal import dismiss_requests
-from tests.support.rows import insert
+from tests.support.factories import configure
+from tests.support.rows import insert, update
 from tests.support.scenarios.link_signer import read_secrets
 from tests.support.sessions import ensure_authenticator
-from tests.support.signoffs.mailbox import ask, sign_in, update, visitor
+from tests.support.signoffs.mailbox import ask, sign_in, visitor
 from tests.support.signoffs.requests import (
     EMAIL,
-    configure,
     create_account,
+    dismiss_requests,
     manage,
     open_vote,
     send_request,

@@ -21,19 +21,13 @@ from portal.signoffs.requests.obstacles import map_obstacles
 from portal.signoffs.requests.service import resend_request
 from portal.signoffs.rounds import reminders
 from tests.bench.query_counter import count_queries
+from tests.support.actors import anonymous_actor, proven_invitee
+from tests.support.factories import PASSWORD
+from tests.support.queued_mail import read_mail
+from tests.support.rows import execute
 from tests.support.scenarios.link_signer import read_secrets
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import execute, read_mail
-from tests.support.signoffs.requests import (
-    EMAIL,
-    PASSWORD,
-    anonymous_actor,
-    latest_token,
-    manage,
-    open_vote,
-    proven_invitee,
-    send_request,
-)
+from tests.support.signoffs.requests import EMAIL, latest_token, manage, open_vote, send_request
 
 
 def answer_invitation(use_case, **arguments):

@@ -18,9 +18,11 @@ from portal.notifications.models import Message
 from portal.signoffs.requests import dispatch
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest
+from tests.support.actors import anonymous_actor, proven_invitee
+from tests.support.factories import PASSWORD
 from tests.support.letters.issued import SILENT, issue_letter
 from tests.support.scenario_snapshots import run_or_restore
-from tests.support.signoffs.requests import PASSWORD, anonymous_actor, open_vote, proven_invitee, send_request
+from tests.support.signoffs.requests import open_vote, send_request
 
 pytestmark = pytest.mark.variation
 

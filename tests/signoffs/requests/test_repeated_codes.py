@@ -5,9 +5,10 @@ from datetime import timedelta
 
 import pytest
 
+from tests.support.factories import configure
+from tests.support.queued_mail import find_last
 from tests.support.scenarios.ways_in import RECORDED
-from tests.support.sending.link_visitor import JANE, circulate, find_last
-from tests.support.signoffs.requests import configure
+from tests.support.sending.link_visitor import JANE, circulate
 
 GUESSES = "throttle WHERE key LIKE '%guess%' AND count > 0"
 

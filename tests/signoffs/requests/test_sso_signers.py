@@ -14,9 +14,11 @@ from portal.identity.sso.providers import enable_provider
 from portal.members.accounts import send_password_link
 from portal.members.seats.service import end_seat, list_active_seats
 from portal.signoffs.requests.service import request_signature
+from tests.support.factories import PASSWORD, configure
+from tests.support.queued_mail import find_last
 from tests.support.scenarios.ways_in import COMPANY_ACCEPT, COMPANY_SIGN_IN, RECORDED
-from tests.support.sending.link_visitor import JANE, find_last
-from tests.support.signoffs.requests import PASSWORD, configure, create_account
+from tests.support.sending.link_visitor import JANE
+from tests.support.signoffs.requests import create_account
 
 KAI = "kai@acme.example"
 

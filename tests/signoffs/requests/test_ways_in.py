@@ -11,10 +11,11 @@ from portal.members.people.service import add_colleague
 from portal.sending.service import circulate_letter
 from portal.sending.signers import read_signer_table
 from tests.support.arguments import circulation_arguments
+from tests.support.factories import PASSWORD, configure
+from tests.support.queued_mail import find_last
 from tests.support.scenarios.office import LINES
 from tests.support.scenarios.ways_in import COMPANY_ACCEPT, COMPANY_SIGN_IN, RECORDED
-from tests.support.sending.link_visitor import JANE, find_last
-from tests.support.signoffs.requests import PASSWORD, configure
+from tests.support.sending.link_visitor import JANE
 
 KAI, SUCCESSOR = "kai@acme.example", {"name": "Rin Oda", "email": "rin@acme.example"}
 

@@ -10,10 +10,10 @@ from portal.audit import log, recovery
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, ValidationError
 from portal.signoffs.rounds import extension, reminders, reopening
+from tests.support.factories import configure
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import AT, CONSENTS, DEADLINE
 from tests.support.scenarios import voting_site
-from tests.support.signoffs.requests import configure
 
 DAY, MINUTE = timedelta(days=1), timedelta(minutes=1)
 REASON, MESSAGE = "The hearing was moved.", "We need two more by Friday."

@@ -15,9 +15,9 @@ from portal.core.permissions import Role
 from portal.signoffs import service as signoffs
 from portal.signoffs.models import DeadlineChange, Visibility
 from portal.signoffs.rounds import closing, extension
+from tests.support.races import _postgres_database, run_concurrently
 from tests.support.scenario import AT, DEADLINE
-from tests.support.scenarios.races import _postgres_database, run_concurrently
-from tests.support.signoffs.round_changes import LATER, extend, publish_new_revision
+from tests.support.signoffs.rounds import EXTENDED, extend, publish_new_revision
 from tests.support.tiers import PATIENCE
 
 
@@ -39,13 +39,13 @@ def column(sql):
 def test_extending_deadline_is_logged_and_emailed_to_those_yet_to_answer(scenario):
     scenario.open()
     scenario.sign(0)
-    assert extend(scenario).deadline == LATER
-    assert extend(scenario, LATER + timedelta(days=1), reason="Once more.").deadline == LATER + timedelta(
-        days=1
-    )
+    assert extend(scenario).deadline == EXTENDED
+    assert extend(
+        scenario, EXTENDED + timedelta(days=1), reason="Once more."
+    ).deadline == EXTENDED + timedelta(days=1)
     first, second = list_extensions(scenario)
-    assert (first.earlier, first.later, first.reason) == (DEADLINE, LATER, "Two boards meet next week.")
-    assert (second.earlier, second.later) == (LATER, scenario.now().deadline)
+    assert (first.earlier, first.later, first.reason) == (DEADLINE, EXTENDED, "Two boards meet next week.")
+    assert (second.earlier, second.later) == (EXTENDED, scenario.now().deadline)
     recipients = column("SELECT recipient FROM message WHERE template = 'signoffs/extended' ORDER BY id")
     assert len(recipients) == 4  # One per change for each member that has not answered.
     assert len(set(recipients)) == 2
@@ -93,7 +93,7 @@ def test_extending_from_stale_deadline_is_rejected(scenario):
     scenario.open()
     extend(scenario)
     with pytest.raises(StaleDataError):
-        extend(scenario, LATER + timedelta(days=9), shown=DEADLINE)
+        extend(scenario, EXTENDED + timedelta(days=9), shown=DEADLINE)
     assert len(list_extensions(scenario)) == 1
 
 
@@ -125,7 +125,7 @@ def test_concurrent_close_and_extension_have_one_consistent_outcome(scenario):
         view, extensions = scenario.now(), list_extensions(scenario)
         extended = [result for result in results[2:] if not isinstance(result, PortalError)]
         if view.state == "open":
-            assert (view.deadline, len(extensions), len(extended)) == (LATER, 1, 1)
+            assert (view.deadline, len(extensions), len(extended)) == (EXTENDED, 1, 1)
             db.run(closing.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Again.")
         else:
             assert (view.state, view.deadline, extensions, extended) == ("lapsed", DEADLINE, (), [])

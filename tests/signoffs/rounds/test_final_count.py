@@ -8,7 +8,7 @@ from portal import db
 from portal.core.errors import Conflict
 from portal.signoffs.rounds.closing import close_round
 from tests.support.queued_mail import list_mail
-from tests.support.scenarios.round_progress import MAJORITY_OF_ANSWERS, run_worker
+from tests.support.signoffs.rounds import MAJORITY_OF_ANSWERS, run_round_jobs
 
 pytestmark = pytest.mark.both_databases
 
@@ -19,7 +19,7 @@ def test_round_cannot_close_while_share_of_answers_is_only_provisional(site):
     scenario.sign(0)
     with pytest.raises(Conflict, match="could change the result"):
         db.run(close_round, scenario.staff, round_id=scenario.round.id)
-    assert run_worker(scenario) == "open"
+    assert run_round_jobs(scenario) == "open"
     assert not list_mail("signoffs/quorum_reached")
     assert "Quorum provisionally met" in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
     assert scenario.carry(1).state == "carried"

@@ -31,7 +31,7 @@ from portal.signoffs.rounds.queries import find_carried_round
 from portal.signoffs.tally import current_signoffs, list_signoff_history
 from tests.support.actors import make_actor
 from tests.support.arguments import make_submitted
-from tests.support.read_confirmations import store_read_confirmation
+from tests.support.drafting.discussion import store_read_confirmation
 from tests.support.scenario import AT, BOTH_LEVELS, DEADLINE, DUE, LATER, make_submission
 
 

@@ -10,12 +10,7 @@ from portal.signoffs.rounds import reminders
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.sign_on import links
 from tests.support.queued_mail import list_mail
-from tests.support.scenarios.round_progress import (
-    MAJORITY_OF_ANSWERS,
-    OUTSIDER,
-    run_worker,
-    send_for_signature,
-)
+from tests.support.signoffs.rounds import MAJORITY_OF_ANSWERS, OUTSIDER, run_round_jobs, send_for_signature
 
 
 def test_round_stays_open_while_its_sign_on_link_is_open(scenario):
@@ -23,9 +18,9 @@ def test_round_stays_open_while_its_sign_on_link_is_open(scenario):
     db.run(links.open_link, scenario.staff, letter_id=scenario.round.letter_id)
     for member in range(3):
         scenario.sign(member)
-    assert run_worker(scenario) == "open"
+    assert run_round_jobs(scenario) == "open"
     db.run(links.close_link, scenario.staff, letter_id=scenario.round.letter_id)
-    assert run_worker(scenario) == "carried"
+    assert run_round_jobs(scenario) == "carried"
 
 
 @pytest.mark.variation
@@ -33,10 +28,10 @@ def test_round_auto_closes_when_all_have_answered_even_with_decline(scenario):
     send_for_signature(scenario)
     scenario.sign(0)
     scenario.sign(1)
-    assert run_worker(scenario) == run_worker(scenario) == "open"
+    assert run_round_jobs(scenario) == run_round_jobs(scenario) == "open"
     assert len(list_mail("signoffs/quorum_reached")) == 1
     scenario.sign(2, "decline", reason="No.")
-    assert run_worker(scenario) == "carried"
+    assert run_round_jobs(scenario) == "carried"
     assert len(list_mail("signoffs/countersign")) == 2
 
 
@@ -45,7 +40,7 @@ def test_quorum_met_by_the_last_answer_only_asks_for_the_countersignature(scenar
     send_for_signature(scenario, "unanimity")
     for member in range(3):
         scenario.sign(member)
-    assert run_worker(scenario) == "carried"
+    assert run_round_jobs(scenario) == "carried"
     assert not list_mail("signoffs/quorum_reached")
     assert list_mail("signoffs/countersign")
 
@@ -56,10 +51,10 @@ def test_fully_answered_round_without_quorum_stays_open(scenario):
     scenario.sign(0)
     scenario.sign(1)
     scenario.sign(2, "abstain")
-    assert run_worker(scenario) == run_worker(scenario) == "open"
+    assert run_round_jobs(scenario) == run_round_jobs(scenario) == "open"
     assert len(list_mail("signoffs/quorum_missed")) == 1
     scenario.sign(2)
-    assert run_worker(scenario) == "carried"
+    assert run_round_jobs(scenario) == "carried"
 
 
 @pytest.mark.variation
@@ -71,7 +66,7 @@ def test_round_does_not_auto_close_while_reservation_holds_approval(scenario):
     scenario.sign(0)
     scenario.sign(1)
     scenario.sign(2, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
-    assert run_worker(scenario) == "open"
+    assert run_round_jobs(scenario) == "open"
 
 
 @pytest.mark.variation
@@ -79,7 +74,7 @@ def test_round_without_signature_requests_does_not_auto_close(scenario):
     scenario.open("2/3", requests=False)
     for member in range(3):
         scenario.sign(member)
-    assert run_worker(scenario) == "open"
+    assert run_round_jobs(scenario) == "open"
     assert db.run(close_round, scenario.staff, round_id=scenario.round.id).state == "carried"
 
 

@@ -18,12 +18,12 @@ from portal.members.registry.service import find_association, set_association
 from portal.members.seats.service import add_seat, end_seat, list_active_seats
 from portal.notifications.content.rendering import render_email
 from portal.signoffs.rounds import reminders
+from tests.support.drafting.discussion import store_read_confirmation
+from tests.support.notifications.queue import MAIL
 from tests.support.queued_mail import list_mail
-from tests.support.read_confirmations import store_read_confirmation
+from tests.support.races import run_concurrently
 from tests.support.scenario import AT, DEADLINE
-from tests.support.scenarios.races import run_concurrently
-from tests.support.signoffs.email_samples import MAIL
-from tests.support.signoffs.round_changes import extend, publish_new_revision
+from tests.support.signoffs.rounds import extend, publish_new_revision
 from tests.support.tiers import PATIENCE
 
 DAY = timedelta(days=1)

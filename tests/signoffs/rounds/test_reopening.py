@@ -19,10 +19,10 @@ from portal.signoffs.countersigning.service import return_letter_to_drafting
 from portal.signoffs.quorum.rules import parse_rule
 from portal.signoffs.rounds import closing, progress, reminders, reopening
 from portal.signoffs.signed_works.snapshots import list_snapshots
+from tests.support.factories import configure
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import AT, DEADLINE
 from tests.support.scenarios import voting_site
-from tests.support.signoffs.requests import configure
 
 DAY = timedelta(days=1)
 

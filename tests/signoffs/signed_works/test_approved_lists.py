@@ -13,7 +13,8 @@ from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.reopening import reopen_round
 from portal.web.installation import current_files
 from tests.signoffs.views.browsing import Page
-from tests.support.sending.link_visitor import JANE, Visitor, read_mail, revise
+from tests.support.queued_mail import read_mail
+from tests.support.sending.link_visitor import JANE, Visitor, revise
 
 ACME, OMAR = "Acme, Inc.", "omar@acme.example"
 APPROVE = "Record approval and authority to send"

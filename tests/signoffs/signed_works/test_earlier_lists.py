@@ -32,13 +32,12 @@ from portal.works.submissions.reuse import load_reusable_works
 from portal.works.submissions.review import return_submission
 from portal.works.submissions.service import load_submission_rows, submit_list
 from tests.signoffs.views.browsing import Page, open_link, sign
-from tests.support.matches import list_matches
 from tests.support.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
-from tests.support.scenarios.http_journey import run_worker
 from tests.support.scenarios.link_signer import read_secrets
 from tests.support.scenarios.voting_site import Site
-from tests.support.signoffs.participants import set_invited
-from tests.support.signoffs.requests import EMAIL, open_vote, send_request
+from tests.support.signoffs.requests import EMAIL, open_vote, send_request, set_invited
+from tests.support.worker import run_worker
+from tests.support.works.sample_lists import list_matches
 
 OTHER = "successor@company.example"
 ROWS = [WorkRow("Moon"), WorkRow("Secret Sequel", consent=WorkListing.withheld)]

@@ -22,7 +22,6 @@ from portal.works.submissions.review import return_submission
 from tests.support.html_checks import hidden_fields
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.corrections import add_second_staff_user, amend
-from tests.support.scenarios.round_progress import OUTSIDER, run_worker, send_for_signature
 from tests.support.scenarios.works_lists import (
     NEW,
     OLD,
@@ -36,6 +35,7 @@ from tests.support.scenarios.works_lists import (
     share,
     submit,
 )
+from tests.support.signoffs.rounds import OUTSIDER, run_round_jobs, send_for_signature
 
 pytestmark = pytest.mark.scenario(now=True, stub_lists=False)
 
@@ -91,7 +91,7 @@ def test_changed_works_list_prompts_new_signature_and_delays_auto_close(lists_si
     submit(scenario, 2, OLD)
     run_jobs(scenario)
     assert OUTSIDER in [recipient for recipient, _ in list_mail("signoffs/works_replaced")]
-    assert run_worker(scenario) == "open"
+    assert run_round_jobs(scenario) == "open"
     path, signatory = f"/rounds/{scenario.round.id}", lists_site.member(2)
     assert "signature covers submission 1 of its list (2 works)" in lists_site.get(signatory, f"{path}/sign")
     assert (
@@ -101,7 +101,7 @@ def test_changed_works_list_prompts_new_signature_and_delays_auto_close(lists_si
         scenario.staff, path
     )
     scenario.sign(2)
-    assert run_worker(scenario) == "carried"
+    assert run_round_jobs(scenario) == "carried"
 
 
 @pytest.mark.integration
@@ -112,7 +112,7 @@ def test_everyone_is_told_which_titles_an_unsigned_rename_leaves_out(lists_site,
     for member in range(3):
         scenario.sign(member)
     change(scenario, 2, OLD, NEW)
-    assert run_worker(scenario) == "open"
+    assert run_round_jobs(scenario) == "open"
     path = f"/rounds/{scenario.round.id}"
 
     def read(reader, url, *, sees_new=True):

@@ -2,8 +2,9 @@
 
 import lxml.html
 
-from tests.support.scenarios.link_signer import EMAIL, Signer, read_secrets
+from tests.support.scenarios.link_signer import Signer, read_secrets
 from tests.support.signing import read_submission
+from tests.support.signoffs.requests import EMAIL
 
 
 class Page:

@@ -15,9 +15,10 @@ from portal.signoffs.signed_works.removal import WorksRemoval, remove_works
 from portal.signoffs.voiding.service import void_approval
 from portal.works.submissions.latest import get_latest_submission
 from tests.signoffs.views.browsing import Page, open_link, sign
+from tests.support.factories import configure
 from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
 from tests.support.scenarios.voting_site import SIGN, open_vote
-from tests.support.signoffs.requests import configure, latest_token, start_code_session
+from tests.support.signoffs.requests import latest_token, start_code_session
 
 RECEIPT = "Your answer has been recorded."
 

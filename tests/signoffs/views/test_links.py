@@ -14,7 +14,6 @@ from portal.signoffs.rounds.closing import cancel_round, close_due_rounds
 from tests.support.html_checks import hidden_fields
 from tests.support.scenario import STRICT
 from tests.support.scenarios.link_signer import (
-    EMAIL,
     Signer,
     get_answer,
     read_defaults,
@@ -22,7 +21,7 @@ from tests.support.scenarios.link_signer import (
     request_signer,
 )
 from tests.support.scenarios.voting_site import SIGN, open_vote
-from tests.support.signoffs.requests import prove_address
+from tests.support.signoffs.requests import EMAIL, prove_address
 
 
 def test_signing_by_link_keeps_answer_after_wrong_code_and_ends_at_receipt(site, round_id):

@@ -24,11 +24,13 @@ from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.tally import list_signoff_history
 from portal.web import code_sessions
 from tests.signoffs.views.browsing import Page, sign
+from tests.support.factories import configure
 from tests.support.letters.issued import issue_open_vote
+from tests.support.queued_mail import read_secret
 from tests.support.scenario import create_test_campaign
-from tests.support.scenarios.link_signer import EMAIL, get_answer, read_secrets
+from tests.support.scenarios.link_signer import get_answer, read_secrets
 from tests.support.sessions import client_for, ensure_authenticator, restore_step_up
-from tests.support.signoffs.requests import configure, open_vote, read_secret
+from tests.support.signoffs.requests import EMAIL, open_vote
 
 RECEIPT, ASKS_CODE, WHICH = "Your answer has been recorded.", "Check your email", "Which company"
 OTHER_REQUEST = "also asked to sign this letter for another company"

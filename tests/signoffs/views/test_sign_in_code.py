@@ -11,11 +11,10 @@ from portal.identity.people.service import get_people
 from portal.members.models import Member
 from tests.signoffs.views.browsing import Page, open_link
 from tests.support.scenario import create_test_campaign
-from tests.support.scenarios.link_signer import EMAIL, get_answer, read_secrets, request_signer
+from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
 from tests.support.scenarios.voting_site import open_vote
 from tests.support.sessions import ensure_authenticator, restore_step_up
-from tests.support.signoffs.requests import create_account
-from tests.support.signoffs.signature_requests import request_signature
+from tests.support.signoffs.requests import EMAIL, create_account, request_signature
 
 pytestmark = pytest.mark.integration
 RECEIPT = "Your answer has been recorded."

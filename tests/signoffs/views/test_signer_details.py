@@ -14,10 +14,11 @@ from portal.signoffs.answers.history import get_job_title_in_any_case
 from portal.signoffs.requests import service as requests
 from portal.works.submissions.latest import get_latest_submission
 from tests.signoffs.views.browsing import Page, open_link, sign
-from tests.support.scenarios.link_signer import EMAIL, get_answer, request_signer
+from tests.support.scenarios.link_signer import get_answer, request_signer
 from tests.support.scenarios.office import LETTER, Office
 from tests.support.scenarios.voting_site import SIGN, open_vote
 from tests.support.sending.link_visitor import Visitor
+from tests.support.signoffs.requests import EMAIL
 from tests.support.stubs import replace_function
 
 pytestmark = pytest.mark.variation

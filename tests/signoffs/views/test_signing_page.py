@@ -14,7 +14,7 @@ from tests.support.html_checks import hidden_fields
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.scenarios.link_signer import get_answer, read_defaults
 from tests.support.scenarios.voting_site import SIGN, open_vote
-from tests.support.signoffs.participants import set_invited
+from tests.support.signoffs.requests import set_invited
 from tests.support.stubs import replace_function
 
 

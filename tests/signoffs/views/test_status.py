@@ -5,7 +5,7 @@ import re
 import pytest
 
 from tests.support.queued_mail import list_mail
-from tests.support.scenarios.round_progress import MAJORITY_OF_ANSWERS, OUTSIDER, send_for_signature
+from tests.support.signoffs.rounds import MAJORITY_OF_ANSWERS, OUTSIDER, send_for_signature
 
 
 def test_staff_resend_request_and_change_signer_on_status_page(site):

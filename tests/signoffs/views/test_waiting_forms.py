@@ -14,7 +14,7 @@ from portal.web.installation import TEMP_FILES_KEY
 from portal.web.unsent_forms import read_entries
 from tests.signoffs.views.browsing import open_link
 from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
-from tests.support.signoffs.signature_requests import request_signature
+from tests.support.signoffs.requests import request_signature
 from tests.support.stubs import replace_function
 
 TYPED = {"title": "Harbourmaster", "naming": "unnamed", "listing": "withheld", "corrections": None}

@@ -15,9 +15,9 @@ from portal.signoffs.signed_works.confirmation import find_unsigned_lists, find_
 from portal.works.formats import spreadsheet
 from portal.works.submissions.service import load_submission_rows
 from tests.signoffs.views.browsing import Page, open_link, sign
+from tests.support.queued_mail import read_mail
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.link_signer import get_answer, request_signer
-from tests.support.sending.link_visitor import read_mail
 
 VALID = b"Title,Year\nSun,2001\nMoon,2002\nStar,2003"
 WITH_ERRORS = b"Title,Year\n,2001\nMoon,2002\n,2003\n,2004\nSnow,2005"

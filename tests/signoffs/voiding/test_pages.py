@@ -16,15 +16,14 @@ from portal.signoffs.requests.codes import send_code
 from portal.signoffs.requests.grants import declare_authority
 from portal.signoffs.tally import list_signoff_history
 from portal.signoffs.voiding.service import review_approvals
-from tests.support.members.authority_claims import newest_token
-from tests.support.members.handover import hand_over
+from tests.support.actors import anonymous_actor
+from tests.support.factories import PASSWORD
+from tests.support.members.invitations import hand_over, newest_token
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.link_signer import get_signer_actor
 from tests.support.scenarios.offline_answers import add_user
 from tests.support.signoffs.requests import (
     EMAIL,
-    PASSWORD,
-    anonymous_actor,
     answer,
     client_with,
     create_account,
@@ -32,7 +31,7 @@ from tests.support.signoffs.requests import (
     send_request,
     start_code_session,
 )
-from tests.support.signoffs.voiding import REASON, void
+from tests.support.signoffs.rounds import REASON, void
 
 
 def get_seat(scenario, member):

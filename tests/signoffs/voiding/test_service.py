@@ -25,12 +25,11 @@ from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from portal.signoffs.receipts.verification import verify_logged, verify_proof_document
 from portal.signoffs.voiding.service import VOID_LOG_KIND
 from tests.support.installations import open_test_installation
+from tests.support.notifications.queue import MAIL
 from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.offline_answers import LATER, confirm, get_current_signoffs, record_answer
-from tests.support.scenarios.round_progress import MAJORITY_OF_ANSWERS
-from tests.support.signoffs.email_samples import MAIL
-from tests.support.signoffs.voiding import REASON, void
+from tests.support.signoffs.rounds import MAJORITY_OF_ANSWERS, REASON, void
 
 RESERVATION = {"section_id": "law", "text": "Softer, please."}
 

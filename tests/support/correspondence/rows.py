@@ -1,15 +1,20 @@
 """The rows of a sealed letter in a campaign that two members joined and one declined."""
 
+import io
+import zipfile
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 
 import pytest
+import sqlalchemy as sa
+from flask import Flask
 
 from portal import db
-from portal.core.actor import Actor, StepUpProof
+from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.digest import digest_bytes
 from portal.core.ids import new_id
 from portal.core.permissions import Role
+from portal.correspondence.file_sharing import set_file_shared
 from tests.support.actors import make_actor
 from tests.support.rows import insert
 
@@ -133,3 +138,32 @@ def create_correspondence_fixture() -> CorrespondenceFixture:
 
     db.run(insert_rows, fixture.staff)
     return fixture
+
+
+def unpacked(response) -> dict[str, bytes]:
+    """Return the files of a ZIP response by name."""
+    with zipfile.ZipFile(io.BytesIO(response.data)) as archive:
+        return {name: archive.read(name) for name in archive.namelist()}
+
+
+SYSTEM = system_actor(datetime(2026, 12, 2, tzinfo=UTC))
+
+
+def publish(
+    app: Flask, scenario: CorrespondenceFixture, state: str = "published", reason: str | None = None
+) -> None:
+    app.extensions["rensho-installation"].files.put(SEALED["public"])
+
+    def write(session, _actor) -> None:
+        session.execute(
+            sa.text(
+                "UPDATE letter_issue SET state = :state, published_at = '2026-12-01T00:00:00.000000Z', end_reason = :reason WHERE id = :id"
+            ),
+            {"state": state, "reason": reason, "id": scenario.issue_id},
+        )
+
+    db.run(write, SYSTEM)
+
+
+def share_file(staff, entry_id, file, *, is_shared=True, text=""):
+    db.run(set_file_shared, staff, entry_id=entry_id, digest=file.digest, is_shared=is_shared, text=text)

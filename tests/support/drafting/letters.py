@@ -1,11 +1,15 @@
-"""Letters on other subjects than AI, as Markdown, and helpers to import them."""
+"""Letters on other subjects than AI, and helpers to import them."""
 
 from dataclasses import replace
 from datetime import UTC, datetime
 
+from portal import db
 from portal.document.plain_text import remove_ids, text_to_source
+from portal.drafting import working_copy
 from portal.drafting.docx.writer import DocxMetadata, write_docx
-from portal.drafting.imports.reader import import_text
+from portal.drafting.imports.reader import import_file, import_text
+from portal.drafting.imports.service import replace_letter
+from tests.support.html_checks import page
 
 ENGLISH = """\
 **Re: Harbour fees for 2027**
@@ -135,6 +139,13 @@ JAPANESE = """\
 
 以上
 """
+WORD_HTML = """<html><head><style>p{color:red}</style></head><body><!--StartFragment-->
+<p class=MsoNormal>An area of 3 m<sup>2</sup> is <b>too
+small</b>.<a href="#_ftn1" name="_ftnref1"><span><![if !supportFootnotes]>[1]<![endif]></span></a><o:p></o:p></p>
+<p class=MsoListParagraph style='mso-list:l0 level1 lfo1'><![if !supportLists]><span style='mso-list:Ignore'>4.<span>&nbsp;</span></span><![endif]>Defer</p>
+<p class=MsoListParagraph style='mso-list:l0 level2 lfo1'><![if !supportLists]><span style='mso-list:Ignore'>a)<span>&nbsp;</span></span><![endif]>ferries</p>
+<p style='mso-list:l1 level1 lfo2'><span style='font-family:Symbol'><span style='mso-list:Ignore'>·</span></span>Meet</p>
+<div style='mso-element:footnote' id=ftn1><p><a href="#_ftnref1" name="_ftn1">[1]</a> The <i>survey</i>.</p></div></body></html>"""
 
 
 def import_document(markdown):
@@ -149,3 +160,28 @@ def to_source(imported):
 
 def export_to_word(document):
     return write_docx(document, DocxMetadata(1, 1, datetime(2026, 12, 1, tzinfo=UTC)))
+
+
+def list_image_urls(response):
+    return [
+        image.get("src") for image in page(response.text).iter("img") if image.get("class") == "letter-image"
+    ]
+
+
+def get_versions(staff, letter_id):
+    copy = db.read(working_copy.get_working_copy, staff, letter_id=letter_id)
+    return {code: text.version for code, text in copy.items()}
+
+
+def upload_pdf(staff, letter_id, data, files):
+    """Replace the working copy with the PDF *data*, and return its document."""
+    imported, versions = import_file(data, "letter.pdf"), get_versions(staff, letter_id)
+    db.run(replace_letter, staff, letter_id=letter_id, imported=imported, files=files, versions=versions)
+    return db.read(working_copy.parse_working_copy, staff, letter_id=letter_id)
+
+
+def publish_pdf(staff, letter_id, data, files):
+    """Upload the PDF *data*, and return the revision that publishes it."""
+    upload_pdf(staff, letter_id, data, files)
+    versions = get_versions(staff, letter_id)
+    return db.run(working_copy.publish_revision, staff, letter_id=letter_id, versions=versions, note="Final.")

@@ -3,15 +3,20 @@
 from dataclasses import dataclass
 from datetime import timedelta
 
+import pytest
 from flask import Flask
 
 from portal import db
 from portal.audit import log
+from portal.drafting.follow_ups import create_follow_up_letter
+from portal.drafting.service import load_revision
 from portal.letters import supplements
 from portal.letters.dto import IssueView
 from portal.letters.issuance import service as issuance
 from portal.signoffs.rounds.closing import close_round
+from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS, SignoffScenario
+from tests.support.scenario_snapshots import run_or_restore
 from tests.support.signoffs.requests import open_vote, send_request
 
 SILENT = "silent@company.example"
@@ -76,3 +81,23 @@ def issue_open_vote(app, scenario, **later):
 def is_accessible(client, path):
     response = client.get(path, follow_redirects=True)
     return response.status_code == 200 and response.request.path != "/sign-in"
+
+
+@pytest.fixture
+def issued_by_link(app, make_scenario):
+    return run_or_restore(issue_letter, app, make_scenario(now=True))
+
+
+def list_recipients(template):
+    return sorted(recipient for recipient, _ in list_mail(template))
+
+
+def sign_follow_up(issued, naming, at=None, member=0):
+    scenario = issued.scenario
+    text = db.fetch(load_revision, scenario.round.revision_id).document
+    scenario.letter_id = db.run(
+        create_follow_up_letter, scenario.staff, letter_id=scenario.letter_id, text=text
+    ).id
+    scenario.publish("Follow-up", lambda _code, text: text)
+    open_vote(scenario)
+    scenario.sign(member, at=at, consents=CONSENTS | {"naming": naming})

@@ -1,9 +1,5 @@
 """Example data for building letter records. All names are fictional."""
 
-import io
-
-from PIL import Image
-
 from portal.letters.record.schema import (
     Consent,
     CountersignatureRecord,
@@ -12,6 +8,7 @@ from portal.letters.record.schema import (
     ScheduledWork,
     Signatory,
 )
+from tests.support.images import make_png
 
 SALT = "5a" * 32
 DIGEST = "sha256:" + "ab" * 32
@@ -101,11 +98,5 @@ WORKS = (
 )
 
 
-def make_chart(colour: str) -> bytes:
-    out = io.BytesIO()
-    Image.new("RGB", (90, 30), colour).save(out, "PNG")
-    return out.getvalue()
-
-
-CHART = make_chart("navy")
+CHART = make_png("navy")
 """The image in the body of the third letter."""

@@ -11,7 +11,7 @@ from portal.identity.people.service import create_person
 from portal.members.registry.service import set_association
 from portal.members.seats.service import add_seat
 from tests.support.app import create_test_app
-from tests.support.members.factories import ASSOCIATION, PASSWORD
+from tests.support.factories import ASSOCIATION, PASSWORD
 from tests.support.pages import Browser
 
 NOW = datetime.now(UTC)

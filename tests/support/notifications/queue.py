@@ -1,11 +1,30 @@
-"""Fill the email queue."""
+"""Queue emails, and deliver them to a fake backend or a local server."""
 
-from datetime import timedelta
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
+
+import sqlalchemy as sa
+from sqlalchemy import select
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.notifications import outbox
-from tests.support.scenarios.mail_queue import AT, enqueue_mail
+from portal.notifications import mailer, outbox
+from portal.notifications.delivery import can_deliver, deliver_due
+from portal.notifications.models import Message, MessageState
+from portal.ops.settings import store
+from tests.support.rows import execute
+
+AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
+CONTEXT = {
+    "name": "水城 彩",
+    "member_names": {"en": "Mizuki Music Publishing Inc.", "ja": "水城音楽出版株式会社"},
+    "association_names": {"en": "Fictional Content Alliance", "ja": "架空コンテンツ連合会"},
+    "contact": "secretariat@alliance.example",
+    "invited_by": "雲野 さくら",
+    "expires_at": "2026-12-04T09:00:00+00:00",
+}
+MAIL = SimpleNamespace(base_url="https://portal.association.example", timezone="Asia/Tokyo")
 
 
 def after(**delta):
@@ -31,3 +50,76 @@ def add_code(key="code"):
         context=context,
         secret={"code": "123456"},
     )
+
+
+def enqueue_mail(
+    key="k", to="aya@mizuki.example", context=CONTEXT, template="invitation", language="en", at=AT
+):
+    db.run(
+        lambda session, actor: outbox.enqueue_message(
+            session,
+            actor,
+            key=key,
+            to=to,
+            language=language,
+            template=template,
+            context=context,
+            secret={"path": "/invitation/abc123"} if template in outbox.SECRET_LINK_TEMPLATES else None,
+        ),
+        system_actor(at),
+    )
+
+
+def list_message_rows() -> list[Message]:
+    return list(
+        db.read(
+            lambda session, actor: session.scalars(select(Message).order_by(Message.id)).all(),
+            system_actor(AT),
+        )
+    )
+
+
+class Backend:
+    """A mail backend that raises the given errors in order, then succeeds. ``sent`` records every attempt."""
+
+    def __init__(self, *outcomes):
+        self.outcomes, self.sent = list(outcomes), []
+
+    def send(self, name, message):
+        self.sent.append((name, message))
+        outcome = self.outcomes.pop(0) if self.outcomes else None
+        if outcome is not None:
+            raise outcome
+
+
+class GraphBackend(Backend):
+    """A `Backend` that the queue treats as Microsoft Graph."""
+
+    is_graph = True
+
+
+def use_backend(backend):
+    mailer.configure_mailer(replace(mailer.get_mailer(), backend=backend))
+    return backend
+
+
+def fail(*templates, error="550 5.4.5 Daily user sending limit exceeded", **values):
+    """Fail the queued emails of these templates, and deliver the others."""
+    queued = sa.update(Message).where(Message.state == MessageState.queued).values(secret=None)
+    values = {"state": MessageState.failed, "last_error": error, "next_at": datetime.now(UTC), **values}
+    execute(queued.where(Message.template.in_(templates)).values(**values))
+    execute(queued.values(state=MessageState.sent))
+
+
+def enter_server(app, port, **values):
+    values |= {"RENSHO_MAIL": f"smtp://127.0.0.1:{port}", "RENSHO_MAIL_FROM": "letters@ha.example"}
+    secrets = app.extensions["rensho-settings"].secrets
+    db.run(
+        lambda session, _actor: store.write_section(session, store.Section.mail, values, secrets),
+        system_actor(datetime.now(UTC)),
+    )
+
+
+def deliver_all(at):
+    while can_deliver(system_actor(at)):
+        deliver_due(at)

@@ -1,17 +1,25 @@
 """A scriptable SMTP server on loopback."""
 
+import asyncio
+import socket
 import socketserver
 import ssl
 import threading
 import time
 from base64 import b64decode
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 
 import pytest
+from aiosmtpd.controller import Controller
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
+
+from tests.support.servers import free_port
 
 HANG_UP = "hang up"
 
@@ -127,3 +135,66 @@ def relay():
     server = Relay()
     yield server
     server.stop()
+
+
+class Handler:
+    """An aiosmtpd handler. ``refuse`` and ``farewell`` are its RCPT and QUIT replies; ``pause`` delays DATA."""
+
+    def __init__(self):
+        self.messages = []
+        self.refuse = None
+        self.pause = 0
+        self.farewell = "221 Bye"
+
+    async def handle_RCPT(self, server, session, envelope, address, options):
+        if self.refuse:
+            return self.refuse
+        envelope.rcpt_tos.append(address)
+        return "250 OK"
+
+    async def handle_DATA(self, server, session, envelope):
+        self.messages.append((envelope.rcpt_tos, envelope.content))
+        await asyncio.sleep(self.pause)
+        return "250 OK"
+
+    async def handle_QUIT(self, server, session, envelope):
+        return self.farewell
+
+
+@pytest.fixture
+def smtp():
+    handler = Handler()
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        port = probe.getsockname()[1]
+    controller = Controller(handler, hostname="127.0.0.1", port=port, enable_SMTPUTF8=True)
+    controller.start()
+    handler.url = f"smtp://127.0.0.1:{port}"
+    yield handler
+    controller.stop()
+
+
+@dataclass
+class MailServer:
+    port: int
+    envelopes: list = field(default_factory=list)
+    folder: Path | None = None
+
+    async def handle_DATA(self, _server, _session, envelope) -> str:
+        self.envelopes.append(envelope)
+        if self.folder:
+            partial = self.folder / f"{len(self.envelopes):04}"
+            partial.write_bytes(envelope.content)
+            partial.rename(partial.with_suffix(".eml"))
+        return "250 OK"
+
+
+@contextmanager
+def running_mail_server() -> Iterator[MailServer]:
+    server = MailServer(free_port())
+    controller = Controller(server, hostname="127.0.0.1", port=server.port, server_hostname="localhost")
+    controller.start()
+    try:
+        yield server
+    finally:
+        controller.stop()

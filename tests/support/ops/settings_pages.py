@@ -9,10 +9,9 @@ from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.members.registry.service import set_association
 from tests.support.app import create_test_app
-from tests.support.members.factories import ASSOCIATION, PASSWORD
+from tests.support.factories import ASSOCIATION, PASSWORD, add_staff
 from tests.support.pages import Browser
 from tests.support.servers import free_port
-from tests.support.staff import add_staff
 
 SYSTEM = system_actor(datetime.now(UTC))
 ADMIN = "hana@alliance.example"

@@ -5,6 +5,7 @@ import hashlib
 import io
 from typing import Any
 
+from portal.core.i18n.messages import msg
 from portal.letters.record.schema import LAYOUT
 
 COLUMNS = ["number", "owners_en", "owners_ja", "title", "title_ja", "title_en", "kind", "year", "identifiers"]
@@ -91,6 +92,14 @@ CLOSING_EN = (
 CLOSING_JA = (
     "本書のいかなる記載も、会員の権利又は救済手段を放棄するものではなく、その一切を留保いたします。もっとも、本会は協議による解決を望んで"
     "おり、東京又はオンラインにて、速やかにお目にかかる用意がございます。"
+)
+_EVENTS = (
+    "Campaign created",
+    "Revision %(n)s published",
+    "Vote %(n)s opened",
+    "Vote %(n)s passed",
+    "Signing reopened",
+    "Vote %(n)s passed",
 )
 
 
@@ -295,4 +304,37 @@ def make_full_record(**options: Any) -> dict[str, Any]:
     for n, signatory in enumerate(record["signatories"]["named"]):
         signatory["member"] = f"m{n}"
         signatory["consent"] = ("public", "addressee", "unnamed")[n % 3]
+    return record
+
+
+def make_certificate_record(signers, languages=("en", "ja")):
+    """Return a record in which *signers* companies signed with an emailed code and one did not answer."""
+    members = [(f"株式会社第{n}スタジオ", f"Studio {n}, Inc.", "animation") for n in range(signers)]
+    record = make_full_record(members=members, languages=tuple(languages))
+    at = "3 Nov 2026, 05:00 UTC"
+    evidence = [
+        [msg(name).render(language), value]
+        for language in languages
+        for name, value in (
+            ("Answer", "承認" if language == "ja" else "Approved"),
+            ("Answered by", "架空 直子"),
+            ("Answered at", at),
+            ("Basis of authority", "Head of Legal"),
+            ("Signing authority declared by the signer", at),
+            ("Requested by", f"Nora Quill {at}"),
+            ("Signed in with", f"{msg('Emailed code').render(language)} {at}"),
+        )
+    ]
+    sentence = {"en": "At least 2/3 of the members approve", "ja": "会員の3分の2以上が承認"}
+    record["counted"] = {
+        "deadline": "2026-11-15T08:00:00Z",
+        "assurance": "standard",
+        "sender": {"name": "Nora Quill", "countersigned": False},
+        "conditions": [{"sentence": sentence, "have": signers, "need": 2, "met": True, "depth": 0}],
+        "answers": {item["member"]: {"evidence": list(evidence)} for item in record["signatories"]["named"]},
+        "timeline": [
+            {"words": msg(text, n=1).render_by_language(languages), "at": f"2026-11-0{day}T05:00:00Z"}
+            for day, text in enumerate(_EVENTS, 1)
+        ],
+    }
     return record

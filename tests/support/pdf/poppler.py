@@ -1,7 +1,9 @@
 """Inspect PDFs with third-party tools (poppler and qpdf)."""
 
+import io
 import re
 import subprocess
+import zipfile
 
 from tests.support.programs import require_program
 
@@ -32,3 +34,13 @@ def check_with_qpdf(pdf: bytes, tmp_path) -> str:
     )
     assert result.returncode == 0, result.stdout + result.stderr
     return result.stdout
+
+
+def read_content(data):
+    """Return the text of a page, PDF or archive. Pictures show the PDFs, so they are not read."""
+    if data.startswith(b"PK\x03\x04"):
+        with zipfile.ZipFile(io.BytesIO(data)) as archive:
+            return "\n".join(f"{name}\n{read_content(archive.read(name))}" for name in archive.namelist())
+    if data.startswith(b"%PDF"):
+        return extract_pdf_text(data, "-raw")
+    return "" if data.startswith(b"\x89PNG") else data.decode(errors="replace")

@@ -12,6 +12,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.corrections import edits, objections
 from portal.signoffs.corrections import service as corrections
 from tests.support.actors import make_actor
+from tests.support.campaigns import change_recipient
 from tests.support.scenario import AT
 
 HOUR = timedelta(hours=1)
@@ -65,19 +66,6 @@ def propose_texts(session, actor, *, round_id, texts, reason):
 def propose(scenario, change=add_comma, actor=None, reason="A comma was missing."):
     actor, round_id = actor or scenario.staff, scenario.round.id
     return db.run(propose_texts, actor, round_id=round_id, texts=texts(scenario, change), reason=reason)
-
-
-def change_recipient(actor, campaign_id, **details):
-    """Replace some of the details of the campaign's addressee."""
-    old = db.read(campaigns.get_campaign, actor, campaign_id)
-    unchanged = {"title": old.title, "summary": old.summary, "order_rule": old.order_rule}
-    db.run(
-        campaigns.update_campaign,
-        actor,
-        campaign_id=campaign_id,
-        addressee={**old.addressee, **details},
-        **unchanged,
-    )
 
 
 def propose_recipient(scenario, actor=None, **details):

@@ -11,10 +11,11 @@ from portal import db
 from portal.app import create_app
 from portal.config.environment import from_environment
 from portal.core.ids import new_id
-from tests.support.cli.runner import run_command
+from tests.support.cli import run_command
 from tests.support.client import Browser
 from tests.support.databases import empty_postgres
 from tests.support.html_checks import ValidatingClient, links, page
+from tests.support.worker import run_worker
 
 PASSWORD = "paper boats under the bridge"
 
@@ -50,10 +51,6 @@ class User(Browser):
         self.submit_form(name=self.email.partition("@")[0].title(), password=PASSWORD, answer="accept")
         secret = re.search(r'<code class="secret">([A-Z2-7-]+)', self.response.text)[1].replace("-", "")
         return self.submit_form(new_code=pyotp.TOTP(secret).now())
-
-
-def run_worker(app: Flask) -> None:
-    app.extensions["rensho-worker"]().drain()
 
 
 @pytest.fixture(params=["sqlite", pytest.param("postgres", marks=pytest.mark.postgres)])

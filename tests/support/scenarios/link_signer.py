@@ -16,11 +16,8 @@ from portal.web.context import current_actor
 from portal.wiring.current_user import load_user
 from portal.works.submissions.latest import get_latest_submission
 from tests.support.html_checks import hidden_fields
-from tests.support.signoffs.participants import set_invited
-from tests.support.signoffs.requests import start_code_session
+from tests.support.signoffs.requests import EMAIL, set_invited, start_code_session
 from tests.support.stubs import replace_function
-
-EMAIL = "counsel@company.example"
 
 
 def read_secrets(template, email=EMAIL):

@@ -12,8 +12,8 @@ from portal.members.registry.membership import set_has_left
 from portal.sending.signers import Signer
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.closing import cancel_round
-from tests.support.dismissal import dismiss_requests
 from tests.support.scenarios.sign_on_desk import Desk
+from tests.support.signoffs.requests import dismiss_requests
 
 WITH_ACCOUNT = ("account", "app", "passkey", "lostkey", "linked", "unlinked", "disabled")
 WITHOUT_ACCOUNT = ("plain", "copied", "locked", "revoked", "left", "sso", "ssooff", "elsewhere")

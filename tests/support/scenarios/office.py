@@ -1,12 +1,13 @@
 """An association at Standard assurance with one staff user, three members and an unsent letter."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, system_actor
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
@@ -20,6 +21,7 @@ from portal.sending import service as sending
 from portal.sending.drafts import create_letter
 from portal.sending.review import build_review
 from portal.sending.signers import read_signer_table
+from portal.signoffs.rounds.queries import list_letter_rounds
 from tests.support.actors import make_actor
 from tests.support.arguments import sending_arguments
 from tests.support.db_snapshots import fill_or_restore
@@ -28,6 +30,8 @@ from tests.support.scenario import start_of_minute
 LETTER = "# Harbour fees\n\nDear Minister,\n\nPlease keep the fees as they are.\n\nYours sincerely,"
 LINES = "ACME, Jane Smith, jane@acme.example\n株式会社青空, 山田 太郎, yamada@aozora.example"
 ROLES = (Role.administrator, Role.case_manager, Role.officer)
+ACME = "Acme, Inc."
+KIM, ORLA = "kim@ha.example", "orla@boyne.example"
 
 
 @dataclass
@@ -122,3 +126,21 @@ def office(app, sqlite_database):
 @pytest.fixture
 def office_on_each_database(app):
     return restore_office()
+
+
+def add_second_staff(office):
+    system = system_actor(office.staff.at)
+    person = db.run(create_person, system, email=KIM, name="Kim Roe", language="en")
+    db.run(add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
+    return replace(office.staff, person_id=person.id)
+
+
+def set_addressee(office, names):
+    campaign = db.read(campaigns.get_campaign, office.staff, office.letter.campaign_id)
+    unchanged = {name: getattr(campaign, name) for name in ("title", "summary", "order_rule")}
+    addressee = {**campaign.addressee, "names": names}
+    db.run(campaigns.update_campaign, office.staff, campaign_id=campaign.id, addressee=addressee, **unchanged)
+
+
+def list_rounds(office):
+    return db.read(lambda session, _actor: list_letter_rounds(session, office.letter.id), office.staff)

@@ -7,7 +7,6 @@ import pytest
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.core.digest import digest_bytes
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.members.seats.authority import EvidenceUpload
@@ -17,22 +16,12 @@ from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.tally import current_signoffs
 from tests.support.actors import make_actor
 from tests.support.arguments import make_offline_entry
-from tests.support.members.factories import make_person
+from tests.support.factories import make_person
+from tests.support.installations import MemoryFileStore
 from tests.support.scenario import AT
 
 PDF = b"%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n"
 LATER = AT + timedelta(hours=2)
-
-
-class MemoryFileStore(dict):
-    """An in-memory file store."""
-
-    def put(self, data):
-        self[digest_bytes(data)] = data
-        return digest_bytes(data)
-
-    def get(self, digest):
-        return self[digest]
 
 
 @pytest.fixture

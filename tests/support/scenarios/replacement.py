@@ -25,11 +25,13 @@ from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.receipts.document import DisplayedDigests
 from tests.support.actors import make_actor
 from tests.support.arguments import make_submitted
+from tests.support.factories import configure
+from tests.support.members.invitations import accept_as_invitee
+from tests.support.queued_mail import read_secret
 from tests.support.scenario import CONSENTS
-from tests.support.scenarios.enrolment import accept_as_invitee
 from tests.support.scenarios.office import LETTER, restore_office
 from tests.support.sessions import ensure_authenticator, next_code, restore_step_up, start_test_session
-from tests.support.signoffs.requests import client_with, configure, read_secret
+from tests.support.signoffs.requests import client_with
 
 ACME = "Acme, Inc."
 KANA = CompanyPerson("legal@acme.example", "Kana Mori")

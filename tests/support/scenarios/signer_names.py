@@ -14,10 +14,10 @@ from portal.members.registry.service import edit_member, load_member
 from portal.members.registry.validation import MemberRow
 from portal.signoffs.rounds.freezing import preview_issuance
 from tests.support.scenarios.office import LINES
-from tests.support.scenarios.renames import run_jobs
 from tests.support.scenarios.status_page import ACME
 from tests.support.sending.link_visitor import JANE, Visitor
 from tests.support.sessions import client_for
+from tests.support.worker import run_jobs
 
 ANSWER = {"title": "Counsel", "naming": "public"}
 

@@ -11,12 +11,11 @@ from portal.identity import sessions
 from portal.identity.people.service import create_person
 from portal.identity.sso.providers import build_sso_config
 from tests.support.app import create_test_app
+from tests.support.factories import PASSWORD
 from tests.support.pages import Browser
 from tests.support.rows import insert
 from tests.support.sessions import restore_step_up
 from tests.support.sso.world import SsoWorld
-
-PASSWORD = "four ginkgo leaves on my desk"
 
 
 @pytest.fixture

@@ -15,12 +15,13 @@ from portal.identity.sso import discovery, providers
 from portal.identity.sso.providers import build_sso_config
 from portal.members.invitations.service import invite_person
 from portal.sending.drafts import create_letter
+from tests.support.factories import PASSWORD
 from tests.support.html_checks import ValidatingClient
+from tests.support.queued_mail import find_last
 from tests.support.scenarios.office import LETTER
-from tests.support.sending.link_visitor import JANE, Visitor, find_last
+from tests.support.sending.link_visitor import JANE, Visitor
 from tests.support.sessions import client_for, ensure_authenticator, next_code
 from tests.support.signing import read_submission
-from tests.support.signoffs.requests import PASSWORD
 from tests.support.sso.mock_provider import CLIENT, SECRET, ProviderFaults, run_mock_provider
 
 ACME, _STAFF = "Acme, Inc.", "sam@ha.example"

@@ -1,5 +1,9 @@
 """Fixtures and helpers for a round whose members have real works lists."""
 
+import io
+import zipfile
+from datetime import UTC, datetime, timedelta
+
 import pytest
 
 from portal import db
@@ -7,13 +11,16 @@ from portal.jobs.registry import JobRegistry, Lane
 from portal.letters.issuance.snapshot import build_reviewed_record
 from portal.signoffs import jobs, tally
 from portal.signoffs.rounds.freezing import preview_issuance
+from portal.worker import make_worker
 from portal.works.claims.service import mark_joint
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.lists.service import reopen_list, replace_rows
 from portal.works.submissions.service import submit_list
+from tests.support.app import submit as submit_form
 from tests.support.installations import open_test_installation
-from tests.support.matches import list_matches
 from tests.support.scenarios.voting_site import Site
+from tests.support.table_imports import read_csv
+from tests.support.works.sample_lists import list_matches
 
 TWO_WORKS = {"kind": "works_at_least", "at_least": 2}
 OLD, SECRET, NEW = (
@@ -84,3 +91,16 @@ def run_jobs(scenario):
     registry = JobRegistry()
     jobs.register_jobs(registry)
     registry.create_worker(Lane.fast).drain(scenario.staff.at)
+
+
+def export_listings(site):
+    """Select Export all, and return each work's listings by title, in the order of the companies' files."""
+    staff = site.client(site.scenario.staff)
+    task_url = submit_form(staff, f"/campaigns/{site.scenario.campaign_id}/tables", on="/account").location
+    make_worker(site.app.extensions["rensho-installation"]).drain(datetime.now(UTC) + timedelta(seconds=1))
+    listings = {}
+    with zipfile.ZipFile(io.BytesIO(staff.get(f"{task_url}/file").data)) as archive:
+        for name in sorted(name for name in archive.namelist() if name.startswith("works/")):
+            for row in read_csv(archive.read(name)):
+                listings.setdefault(row["Title"], []).append(row["Listing"])
+    return listings

@@ -14,8 +14,8 @@ from portal.members.registry.validation import MemberRow
 from portal.signoffs import jobs
 from portal.signoffs.requests import links
 from portal.signoffs.requests import service as requests
-from tests.support.sending.link_visitor import find_last
-from tests.support.signoffs.requests import anonymous_actor
+from tests.support.actors import anonymous_actor
+from tests.support.queued_mail import find_last
 
 OMAR, LENA, NEW = "omar@acme.example", "lena@acme.example", "jane.smith@acme.example"
 

@@ -1,45 +1,24 @@
 """A signer who follows a personal link through the stages of a letter."""
 
 import io
-import re
 from datetime import timedelta
 
 import lxml.html
 import pytest
-import sqlalchemy as sa
 
 from portal import db
 from portal.drafting.imports.reader import import_text
-from portal.notifications import mailer
-from portal.notifications.content.rendering import render_email
-from portal.notifications.models import Message
 from portal.sending import service as sending
 from portal.sending.drafts import create_letter
 from portal.sending.signers import read_signer_table
 from tests.support.arguments import circulation_arguments
 from tests.support.html_checks import ValidatingClient
+from tests.support.queued_mail import find_last
 from tests.support.scenarios.office import LETTER, LINES
 from tests.support.sessions import restore_step_up
 from tests.support.signing import read_submission
-from tests.support.signoffs.requests import anonymous_actor
 
 JANE, YAMADA = "jane@acme.example", "yamada@aozora.example"
-
-
-def read_mail(address):
-    """Return the subject and text of each queued email to the address, oldest first."""
-    query = sa.select(Message).where(Message.recipient == address, Message.state == "queued")
-    mail, texts = mailer.get_mailer(), []
-    for row in db.read(
-        lambda session, _actor: session.scalars(query.order_by(Message.id)).all(), anonymous_actor()
-    ):
-        values = {**row.context, **(mail.decrypt(row.secret) if row.secret else {})}
-        texts.append("\n".join(render_email(row.template, row.language, values, mail)))
-    return texts
-
-
-def find_last(address, pattern):
-    return re.findall(pattern, "\n".join(read_mail(address)))[-1]
 
 
 class Visitor:
@@ -112,7 +91,3 @@ def circulate(office, lines=LINES, **changes):
 def revise(office, **changes):
     office.edit("keep the fees", "cut the fees")
     return office.send(note="The board asked for more.", **changes)
-
-
-def execute(statement):
-    db.run(lambda session, _actor: session.execute(statement).close(), anonymous_actor())

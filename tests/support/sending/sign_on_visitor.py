@@ -3,14 +3,10 @@
 import re
 
 import lxml.html
-import sqlalchemy as sa
 
 from portal import db
-from portal.notifications import mailer
-from portal.notifications.content.rendering import render_email
-from portal.notifications.models import Message
 from portal.signoffs.sign_on import links
-from tests.support.signoffs.requests import anonymous_actor
+from tests.support.queued_mail import read_emails
 
 DETAILS = {
     "organisation": "Tide & <Quay> Trust",
@@ -43,18 +39,6 @@ class Visitor:
 
     def confirm(self, status=200):
         return self.submit(status, email_code=re.search(r"\b\d{6}\b", read_emails("signoffs/code")[-1])[0])
-
-
-def read_emails(template):
-    """Return the subject and text of each queued email of this kind, oldest first."""
-    query = sa.select(Message.context, Message.secret).where(Message.template == template)
-    rows = db.read(
-        lambda session, _actor: session.execute(query.order_by(Message.created_at, Message.id)).all(),
-        anonymous_actor(),
-    )
-    sender = mailer.get_mailer()
-    contexts = ({**context, **(sender.decrypt(secret) if secret else {})} for context, secret in rows)
-    return ["\n".join(render_email(template, "en", context, sender)[:2]) for context in contexts]
 
 
 def open_link(office, **options):

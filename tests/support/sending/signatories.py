@@ -5,8 +5,8 @@ import pytest
 from portal import db
 from portal.letters.issuance.snapshot import build_reviewed_record
 from portal.signoffs.rounds import freezing
+from tests.support.scenarios.office import list_rounds
 from tests.support.sending.link_visitor import JANE, Visitor
-from tests.support.sending.sent_rounds import list_rounds
 from tests.support.sessions import restore_step_up
 
 

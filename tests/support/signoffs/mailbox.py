@@ -2,12 +2,11 @@
 
 from dataclasses import replace
 
-import sqlalchemy as sa
-
 from portal import db
 from portal.signoffs.requests import mailbox
+from tests.support.actors import anonymous_actor
 from tests.support.scenarios.link_signer import read_secrets
-from tests.support.signoffs.requests import EMAIL, anonymous_actor
+from tests.support.signoffs.requests import EMAIL
 
 
 def visitor(network=0, **later):
@@ -23,8 +22,3 @@ def ask(email=EMAIL, actor=None, browser_token=""):
 
 def sign_in(email=EMAIL, **later):
     return mailbox.sign_in(visitor(**later), **ask(email, visitor(**later)))
-
-
-def update(model, *where, **values):
-    statement = sa.update(model).where(*where).values(**values)
-    db.run(lambda session, _actor: session.execute(statement).close(), visitor())

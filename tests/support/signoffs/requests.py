@@ -1,37 +1,29 @@
 """Helpers for sending requests and using their links and codes."""
 
-from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
 import sqlalchemy as sa
+from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import system_actor
-from portal.core.digest import hash_token
+from portal.campaigns.models import Participation, ParticipationState
+from portal.core.actor import Actor
 from portal.identity.people.service import create_person
-from portal.members.models import Association
-from portal.notifications import mailer
-from portal.notifications.models import Message
-from portal.signoffs.requests import codes
+from portal.signoffs.answers.service import submit_signoff
+from portal.signoffs.requests import codes, dispatch
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.grants import declare_authority
+from portal.signoffs.service import get_round_unchecked
+from tests.support.actors import anonymous_actor
 from tests.support.app import submit
 from tests.support.arguments import make_submitted
+from tests.support.factories import PASSWORD, configure
+from tests.support.queued_mail import read_secret
 from tests.support.scenario import CONSENTS
 from tests.support.sessions import restore_step_up
 
 EMAIL = "counsel@company.example"
-PASSWORD = "kite harbour violin 57 maple"
-
-
-def anonymous_actor(**later):
-    """Return an anonymous actor, now or that much later."""
-    return replace(system_actor(datetime.now(UTC) + timedelta(**later)), roles=frozenset())
-
-
-def proven_invitee(token, **later):
-    """Return an anonymous actor who has entered the code for the invitation that *token* opens."""
-    return replace(anonymous_actor(**later), proven_invitation=hash_token(token))
 
 
 def prove_address(client, path):
@@ -40,30 +32,12 @@ def prove_address(client, path):
     submit(client, path, answer="code", email_code=read_secret("signoffs/code")["code"])
 
 
-def configure(**settings):
-    """Update the association's settings."""
-
-    def store(session, _actor):
-        row = session.get_one(Association, 1)
-        row.settings = {**row.settings, **settings}
-
-    db.run(store, anonymous_actor())
-
-
 def open_vote(scenario, assurance="standard"):
     """Open a round in which the test sends the requests itself."""
     configure(assurance=assurance)
     scenario.staff = scenario.at(scenario.staff, datetime.now(UTC))
     scenario.open(deadline=datetime.now(UTC) + timedelta(days=3), requests=False)
     return scenario
-
-
-def read_secret(template):
-    """Return the secret of the newest queued email of this kind."""
-    query = sa.select(Message.secret).where(Message.template == template).order_by(Message.id.desc())
-    return mailer.get_mailer().decrypt(
-        db.read(lambda session, _actor: session.scalar(query), anonymous_actor())
-    )
 
 
 def latest_token():
@@ -136,3 +110,27 @@ def draft(app, make_scenario):
 @pytest.fixture
 def vote(draft):
     return open_vote(draft)
+
+
+def sign(vote, actor, **changes):
+    db.run(declare_authority, actor, round_id=vote.round.id, title="General Counsel")
+    return db.run(submit_signoff, actor, submitted=answer(vote, **changes))
+
+
+def request_signature(site, round_id, member, email=EMAIL):
+    target = {"round_id": round_id, "member_id": site.scenario.member_ids[member]}
+    return db.run(requests.request_signature, site.scenario.staff, **target, name="Aoki Ren", email=email)
+
+
+def set_invited(site, n=0):
+    update = sa.update(Participation).where(Participation.member_id == site.scenario.member_ids[n])
+    db.run(
+        lambda s, _a: s.execute(update.values(state=ParticipationState.invited)).close(), site.scenario.staff
+    )
+
+
+def dismiss_requests(session: Session, actor: Actor, *, round_id: str, member_id: str) -> None:
+    """Call `dispatch.dismiss` for each of the member's requests in the round's case."""
+    campaign_id = get_round_unchecked(session, round_id).campaign_id
+    for row in dispatch.lock_case(session, actor, campaign_id, [member_id])[member_id]:
+        dispatch.dismiss(session, actor, row)

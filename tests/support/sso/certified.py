@@ -1,19 +1,26 @@
-"""A portal that uses the certified OpenID provider."""
+"""Run npm's certified oidc-provider on loopback, and a portal that uses it."""
 
+import shutil
+import subprocess
 import threading
 from collections.abc import Iterator
+from contextlib import contextmanager
 
 import pytest
 from werkzeug.serving import make_server
 
+from portal.config.settings import ROOT
 from portal.identity.sso import discovery
 from portal.identity.sso.providers import build_sso_config
 from tests.support.app import create_test_app
-from tests.support.certified_provider import CLIENT, SECRET, run_certified_provider
+from tests.support.programs import NPM
 from tests.support.servers import free_port
 from tests.support.sessions import restore_step_up
 from tests.support.sso.mock_provider import run_mock_provider
 from tests.support.sso.world import SsoWorld, count_sign_in_rows
+
+CLIENT, SECRET = "portal", "a secret of the portal, at least 32 bytes long"
+_FOLDER = ROOT / "tests" / "identity" / "sso"
 
 
 @pytest.fixture
@@ -41,3 +48,25 @@ def certified_portal(sqlite_database, sso_config, tmp_path) -> Iterator[SsoWorld
     finally:
         server.shutdown()
         thread.join(5)
+
+
+@contextmanager
+def run_certified_provider(port, redirect_uri):
+    if shutil.which("node") is None or not (_FOLDER / "node_modules" / "oidc-provider").is_dir():
+        pytest.skip(NPM.missing)
+    command = ["node", _FOLDER / "provider.mjs", str(port), CLIENT, SECRET, redirect_uri]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as process:
+        try:
+            assert process.stdout.readline() == b"up\n"
+            yield
+        finally:
+            process.terminate()
+
+
+def sign_in_at_provider(person, login):
+    """Enter the name and password on the provider's pages, and give consent."""
+    with person.page.expect_navigation():
+        person.page.fill("input[name=login]", login)
+        person.page.fill("input[name=password]", "x")
+        person.page.click("button[type=submit]")
+    person.page.click("button[type=submit]")

@@ -209,3 +209,22 @@ def run_mock_provider() -> Iterator[MockProvider]:
         finally:
             server.shutdown()
             thread.join(5)
+
+
+def with_claims(**changes: Any) -> ProviderFaults:
+    """Override ID token claims. None removes a claim."""
+    return ProviderFaults(
+        claims=lambda default: {k: v for k, v in {**default, **changes}.items() if v is not None}
+    )
+
+
+def with_token_response(**changes: Any) -> ProviderFaults:
+    return ProviderFaults(
+        answer=lambda default: {k: v for k, v in {**default, **changes}.items() if v is not None}
+    )
+
+
+def with_callback(**changes: Any) -> ProviderFaults:
+    return ProviderFaults(
+        response=lambda default: {k: v for k, v in {**default, **changes}.items() if v is not None}
+    )

@@ -13,7 +13,8 @@ from portal.identity.sessions import load_session
 from portal.identity.sso.errors import OidcError
 from portal.identity.sso.login import AuthorizationResponse, complete_sso_flow, start_sso_reauthentication
 from portal.members.invitations.answers import SsoRegistryAdapter
-from tests.support.sso.world import BROWSER, SsoWorld, make_anonymous_actor
+from tests.support.actors import make_anonymous_actor
+from tests.support.sso.world import BROWSER, SsoWorld
 
 
 def signed_in(world: SsoWorld, person_id: str = "", *, minutes: int = 0):

@@ -1,7 +1,7 @@
 """A single sign-on test scenario: two companies, their users, a provider and a simulated browser."""
 
 from collections.abc import Iterator
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
 from typing import Any
@@ -24,6 +24,7 @@ from portal.identity.sso.login import (
 from portal.identity.sso.providers import SsoConfig
 from portal.lib.http_client import EgressPolicy
 from portal.members.invitations.answers import SsoRegistryAdapter
+from tests.support.actors import make_anonymous_actor
 from tests.support.rows import insert
 from tests.support.sso.mock_provider import (
     CLIENT,
@@ -37,14 +38,6 @@ from tests.support.sso.mock_provider import (
 TOKEN = "t0ken" * 8 + "xyz"  # In the format of real link tokens.
 BROWSER = "b" * 43
 EGRESS_POLICY = EgressPolicy(loopback=True)
-
-
-def make_anonymous_actor(at: datetime | None = None, **changes: Any) -> Actor:
-    """Return an anonymous actor."""
-    actor = replace(
-        system_actor(at or datetime.now(UTC)), roles=frozenset(), address="192.0.2.7", user_agent="test"
-    )
-    return replace(actor, **changes)
 
 
 def count_sign_in_rows() -> dict[str, int]:

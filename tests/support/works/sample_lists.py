@@ -4,13 +4,14 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
 import pytest
+from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.works.claims import derivation
-from portal.works.dto import ListView, SubmissionView
+from portal.works.claims import derivation, service
+from portal.works.dto import ListView, SubmissionView, WorkClaim
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.lists.service import get_works_list, replace_rows
 from portal.works.submissions.service import submit_list
@@ -96,3 +97,9 @@ def all_public(monkeypatch):
 @pytest.fixture
 def works_scenario(database) -> WorksScenario:
     return make_works_scenario()
+
+
+def list_matches(session: Session, _actor: Actor, *, campaign_id: str, member_id: str) -> list[WorkClaim]:
+    """Return the claims for which `answer_claims` accepts the member's answer, as staff see them."""
+    derived = service.derive_member_claims(session, campaign_id, member_id)
+    return list(service._get_member_claims(session, derived, member_id).values())

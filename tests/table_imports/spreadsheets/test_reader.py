@@ -19,7 +19,7 @@ from portal.table_imports.spreadsheets.sandbox.safe_zip import (
 )
 from portal.table_imports.spreadsheets.sandbox.sheet_bounds import SheetExtent
 from portal.table_imports.spreadsheets.table import ReadOptions
-from tests.works.workbooks import (
+from tests.support.workbooks import (
     build_ods,
     build_raw_xlsx,
     build_xlsx,

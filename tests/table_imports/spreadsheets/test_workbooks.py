@@ -11,7 +11,7 @@ import xlsxwriter
 from portal.table_imports.spreadsheets.sandbox.number_formats import compile_format
 from portal.table_imports.spreadsheets.table import ReadError
 from portal.table_imports.spreadsheets.workbook_reader import read_workbook
-from tests.works.workbooks import (
+from tests.support.workbooks import (
     BOOK,
     build_ods,
     build_raw_xlsx,

@@ -16,8 +16,8 @@ from portal.table_imports.tables.values.numbers import expand_exponent, parse_sh
 from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.formats.error_report import write_error_report
 from portal.works.formats.row_validation import RowProblem
-from tests.support.mapped_tables import read_table
-from tests.works.workbooks import build_xlsx
+from tests.support.table_imports import read_table
+from tests.support.workbooks import build_xlsx
 
 
 def select(sheet):

@@ -12,8 +12,15 @@ from portal.table_imports.tables.saved_choices import build_saved_key
 from portal.works.fields.columns import WorkField
 from portal.works.formats.error_report import write_error_report
 from portal.works.formats.spreadsheet import WorksImportOptions, read_works_file
-from tests.support.marked_sheets import build_hidden_columns, build_marked_sheet
-from tests.works.workbooks import build_ods, build_raw_xlsx, ods_sheet, xlsx_rows, xlsx_sheet
+from tests.support.workbooks import (
+    build_hidden_columns,
+    build_marked_sheet,
+    build_ods,
+    build_raw_xlsx,
+    ods_sheet,
+    xlsx_rows,
+    xlsx_sheet,
+)
 
 ROWS = [["Title", "Author", "Year"], ["Fog", "Jane Realname", "2001"]]
 BOTH_SHEETS = ReadOptions(sheet="Sheet1/Sheet2")

@@ -11,7 +11,7 @@ from portal.table_imports.tables.choices import ImportChoices
 from portal.table_imports.tables.headings import HeadingMatcher
 from portal.table_imports.tables.reader import choose_sheet, map_table
 from portal.table_imports.tables.schema import TableField, TableSchema
-from tests.support.mapped_tables import read_table
+from tests.support.table_imports import read_table
 
 SCHEMA = TableSchema(
     name="test",

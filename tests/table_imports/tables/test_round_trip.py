@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from portal.table_imports.tables.choices import ImportChoices
 from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.formats.spreadsheet import read_works_file
-from tests.support.mapped_tables import read_table
+from tests.support.table_imports import read_table
 from tests.support.tiers import SOAK
 
 pytestmark = pytest.mark.integration

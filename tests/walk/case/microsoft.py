@@ -3,7 +3,7 @@
 from functools import partial
 
 from portal.notifications.dsn import ID_HEADER
-from tests.support.graph_inbox import store_delivery
+from tests.support.microsoft import store_delivery
 from tests.walk.browser import Offer
 from tests.walk.case.visits import Case, Stage, address, aim_for
 from tests.walk.filling import RECIPIENT_EMAIL

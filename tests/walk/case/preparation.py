@@ -3,8 +3,8 @@
 import re
 from datetime import UTC, datetime, timedelta
 
+from tests.support.images import make_image
 from tests.support.pdf_files import make_pdf
-from tests.support.scenarios.images import make_image
 from tests.support.sso.mock_provider import CLIENT, SECRET
 from tests.walk import goals
 from tests.walk.actors import Tab

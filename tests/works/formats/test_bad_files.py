@@ -18,7 +18,7 @@ from portal.table_imports.spreadsheets import workbook_reader
 from portal.table_imports.spreadsheets.table import ReadError, ReadOptions
 from portal.works.formats.spreadsheet import WorksImportOptions, read_works_file
 from tests.support.call_counts import count_calls
-from tests.works.workbooks import (
+from tests.support.workbooks import (
     BOOK,
     BOOK_RELS,
     CONTENT_TYPES,

@@ -11,7 +11,7 @@ from portal.works.formats.column_rules import MAX_QUESTIONS_PER_COLUMN
 from portal.works.formats.spreadsheet import WorksImportOptions, import_options_from_json, read_works_file
 from portal.works.formats.spreadsheet_export import write_csv
 from portal.works.matching.diff import match_imported_works
-from tests.support.works.workbooks import build_workbook
+from tests.support.workbooks import build_workbook
 
 
 def read(text, answers=None):

@@ -7,8 +7,7 @@ import pytest
 from portal.table_imports.spreadsheets.table import ReadOptions
 from portal.works.fields.work import WorkKind
 from portal.works.formats.spreadsheet import SMALL_ROWS, WorksImportOptions, is_small_file, read_works_file
-from tests.support.works.workbooks import build_workbook
-from tests.works.workbooks import (
+from tests.support.workbooks import (
     BOOK,
     BOOK_RELS,
     CONTENT_TYPES,
@@ -16,6 +15,7 @@ from tests.works.workbooks import (
     build_ods,
     build_raw_xlsx,
     build_raw_zip,
+    build_workbook,
     ods_sheet,
     xlsx_cell,
     xlsx_rows,

@@ -14,7 +14,7 @@ from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkListing
 from portal.works.formats.spreadsheet import WorksImportOptions, read_works_file
 from portal.works.matching.diff import match_imported_works
-from tests.support.works.workbooks import build_workbook
+from tests.support.workbooks import build_workbook
 
 DETAILED = "Title,Year,Type\nFog,2001,film\nDew,2002,film\nIce,2003,film\n"
 REMARK = "We will send the rest next week"

@@ -17,7 +17,7 @@ from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import CoOwner, OtherTitle, TitleType, WorkKind, WorkListing, WorkRow
 from portal.works.formats.spreadsheet import read_works_file
 from portal.works.formats.spreadsheet_export import template_csv, write_csv, write_xlsx
-from tests.works.workbooks import HEADER_ROW, build_raw_xlsx, build_xlsx, xlsx_cell
+from tests.support.workbooks import HEADER_ROW, build_raw_xlsx, build_xlsx, xlsx_cell
 
 TEXT = "題名,英語題名,種別,初公表\n霧の灯台守,Keeper of the Mist,テレビアニメ,平成26年4月\n髙橋と𠮷田,,映画,２０２０\n"
 WITHOUT_PLANE_2 = TEXT.replace("𠮷", "吉")

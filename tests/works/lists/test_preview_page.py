@@ -5,10 +5,9 @@ import re
 import pytest
 
 from tests.support.app import submit
-from tests.support.marked_sheets import build_hidden_columns
+from tests.support.workbooks import build_hidden_columns, build_xlsx
 from tests.support.works.list_page import WorksListPage
 from tests.support.works.sample_lists import make_works_scenario
-from tests.works.workbooks import build_xlsx
 
 pytestmark = pytest.mark.variation
 

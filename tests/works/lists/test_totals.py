@@ -11,7 +11,7 @@ from portal.works.lists.service import delete_row, get_draft_page, get_works_lis
 from portal.works.member_merge import move_member
 from portal.works.submissions.service import count_works_by_consent
 from tests.support.column_limits import drop_column_limits
-from tests.support.works.query_cost import count_sqlite_steps
+from tests.support.statements import count_sqlite_steps
 from tests.support.works.sample_lists import MIST, ROCKET
 
 pytestmark = pytest.mark.both_databases

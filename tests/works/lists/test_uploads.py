@@ -22,8 +22,8 @@ from portal.works.lists.service import get_draft_works, undo_last_change
 from portal.works.lists.uploads import confirm_upload, get_upload_preview
 from portal.works.models import Upload
 from tests.support.app import client_with_new_seat, submit
+from tests.support.workbooks import build_xlsx
 from tests.support.works.list_page import WorksListPage
-from tests.works.workbooks import build_xlsx
 
 
 @pytest.fixture

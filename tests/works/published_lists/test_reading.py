@@ -6,7 +6,7 @@ from portal.table_imports.spreadsheets.table import ReadError
 from portal.works.published_lists import reading
 from portal.works.published_lists.matching import ListRow
 from portal.works.published_lists.reading import read_list
-from tests.works.workbooks import build_xlsx
+from tests.support.workbooks import build_xlsx
 
 
 def test_rows_beyond_the_sample_are_read_on_every_iteration(monkeypatch):

@@ -14,7 +14,7 @@ from portal.table_imports.spreadsheets.reader import open_table
 from portal.table_imports.spreadsheets.table import ReadError
 from portal.works.fields.work import WorkRow
 from portal.works.published_lists import files, scan, sources
-from tests.works.workbooks import build_xlsx
+from tests.support.workbooks import build_xlsx
 
 VIDEO = "aB-cdefghiQ"
 WORKS = [WorkRow("塩の道", creators=("星野 葵",), url=f"https://youtu.be/{VIDEO}")]

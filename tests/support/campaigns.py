@@ -1,0 +1,83 @@
+"""A campaign's actors, and an addressee whose address blocks differ from each other and from its fields."""
+
+from dataclasses import dataclass
+from datetime import UTC, datetime
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Actor
+from portal.core.ids import new_id
+from portal.core.permissions import Role
+from tests.support.actors import make_actor
+from tests.support.rows import insert
+
+FIELDS = {
+    "names": {"en": "Port Authority", "ja": "港湾局"},
+    "office": None,
+    "person": {"en": "Jane Holloway"},
+    "address": {"en": ["7 Lock Street"]},
+    "recipients": ["River Board"],
+    "cc": ["Ferry Council"],
+}
+BLOCKS = {
+    "en": {
+        "lines": ["Port Authority", "Ms Jane Holloway", "7 Lock Street", "", "River Board"],
+        "cc": ["Ferry Council"],
+    },
+    "ja": {"lines": ["港湾局　御中", "", "河川局　御中"], "cc": ["渡船協議会"]},
+}
+ADDRESSEE = {**FIELDS, "blocks": BLOCKS}
+AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
+
+
+def with_block(language, **changes):
+    """Return `ADDRESSEE` with other ``lines`` or ``cc`` in one language, and the same fields."""
+    return {**FIELDS, "blocks": {**BLOCKS, language: {**BLOCKS[language], **changes}}}
+
+
+@dataclass(frozen=True)
+class Actors:
+    staff: Actor
+    member: Actor
+    other_member: Actor
+
+
+def create_actors() -> Actors:
+    member_actors = [make_actor(Role.signatory, Role.manager, member_id=new_id(), at=AT) for _ in range(2)]
+    actors = Actors(make_actor(Role.case_manager, at=AT), *member_actors)
+
+    def insert_rows(session, _actor):
+        for actor in (actors.staff, *member_actors):
+            insert(
+                session,
+                "person",
+                id=actor.person_id,
+                email=f"{actor.person_id}@member.example",
+                language="en",
+            )
+            if actor.member_id:
+                insert(session, "member", id=actor.member_id, names={"en": "Mizuki", "ja": "水城"})
+                insert(
+                    session,
+                    "seat",
+                    person_id=actor.person_id,
+                    member_id=actor.member_id,
+                    roles=["manager"],
+                    title={},
+                )
+
+    db.run(insert_rows, actors.staff)
+    return actors
+
+
+def change_recipient(actor, campaign_id, **details):
+    """Replace some of the details of the campaign's addressee."""
+    old = db.read(campaigns.get_campaign, actor, campaign_id)
+    unchanged = {"title": old.title, "summary": old.summary, "order_rule": old.order_rule}
+    db.run(
+        campaigns.update_campaign,
+        actor,
+        campaign_id=campaign_id,
+        addressee={**old.addressee, **details},
+        **unchanged,
+    )

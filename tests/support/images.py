@@ -1,0 +1,29 @@
+"""Generate image files."""
+
+import io
+
+from PIL import Image
+
+
+def make_image(mode="RGB", size=(300, 200), kind="PNG", **options):
+    out = io.BytesIO()
+    Image.new(mode, size, options.pop("colour", "teal")).save(out, kind, **options)
+    return out.getvalue()
+
+
+def make_png(colour):
+    out = io.BytesIO()
+    Image.new("RGB", (90, 30), colour).save(out, "PNG")
+    return out.getvalue()
+
+
+def png(width: int, height: int, *, mode: str = "P", first: int = 0, **options) -> bytes:
+    """Return a PNG with a test pattern."""
+    image = Image.new("RGB", (width, height))
+    for x in range(width):
+        for y in range(height):
+            image.putpixel((x, y), ((x * 7 + first) % 256, (y * 11) % 256, (x * y) % 256))
+    small = image.quantize(16, dither=Image.Dither.NONE) if mode == "P" else image.convert(mode)
+    out = io.BytesIO()
+    small.save(out, "PNG", optimize=True, **options)
+    return out.getvalue()

@@ -1,0 +1,99 @@
+"""Invite the users of a member, and accept the invitations."""
+
+import itertools
+from dataclasses import replace
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+
+from portal import db
+from portal.core.actor import system_actor
+from portal.core.permissions import Role
+from portal.members.invitations import answers, handover
+from portal.members.invitations.answers import accept_invitation
+from portal.members.invitations.dto import find_account
+from portal.members.invitations.service import invite_person
+from portal.members.registry.service import set_association
+from portal.notifications import mailer
+from tests.support.actors import make_actor, proven_invitee
+from tests.support.factories import ASSOCIATION, AT, PASSWORD, make_member, make_person
+
+_NUMBERS = itertools.count()
+STAFF_ROLES = (Role.case_manager, Role.administrator)
+MEMBER_ROLES = [Role.viewer, Role.contributor, Role.signatory, Role.manager]
+
+
+@pytest.fixture
+def mizuki(database, inbox):
+    """Set up the association and return its member Mizuki Music Publishing."""
+    db.run(set_association, system_actor(AT), **ASSOCIATION)
+    return make_member()
+
+
+def staff():
+    return make_actor(
+        *STAFF_ROLES, person_id=make_person(f"staff{next(_NUMBERS)}@alliance.example").id, at=AT
+    )
+
+
+def invite(member, actor=None, email="aya@mizuki.example", roles=MEMBER_ROLES, **more):
+    values = {"name": "水城 彩", "authority": "General Counsel", "language": "ja", **more}
+    return db.run(
+        invite_person,
+        actor or system_actor(AT),
+        email=email,
+        roles=roles,
+        member_id=member and member.id,
+        **values,
+    )
+
+
+def anonymous(at=AT):
+    from dataclasses import replace
+
+    return replace(make_actor(at=at), person_id=None)
+
+
+def accept(token, at=AT, **more):
+    return db.run(
+        accept_invitation,
+        anonymous(at),
+        token=token,
+        **{"name": "水城 彩", "password": PASSWORD, **more},
+    )
+
+
+def read_invitation(token):
+    return db.read(answers.read_invitation, anonymous(), token=token)
+
+
+def read_invitation_tokens(folder: Path) -> list[str]:
+    """Deliver queued mail and return the tokens of all invitations sent so far, oldest first."""
+    import email
+    import re
+    from email import policy
+
+    from portal.notifications.delivery import deliver_due
+
+    deliver_due(datetime(2030, 1, 1, tzinfo=UTC))
+    texts = [
+        email.message_from_bytes(path.read_bytes(), policy=policy.default).get_body(("plain",)).get_content()
+        for path in sorted(folder.glob("*.eml"))
+    ]
+    return [match for text in texts for match in re.findall(r"/invitation/([\w-]+)", text)]
+
+
+def newest_token():
+    return read_invitation_tokens(mailer.get_mailer().backend.folder)[-1]
+
+
+def accept_as_invitee(token, email, at):
+    """Use the account of *email* if there is one, and otherwise create it."""
+    account = db.fetch(find_account, email)
+    actor = replace(proven_invitee(token), at=at, person_id=account and account.id)
+    return db.run(accept_invitation, actor, token=token, password=PASSWORD)
+
+
+def hand_over(actor, seat, email="next@mizuki.example", name="次 の人"):
+    return db.run(handover.hand_over, actor, seat_id=seat.id, email=email, name=name)

@@ -1,0 +1,131 @@
+"""Change an open round, its signers or its rules, and run the jobs that follow."""
+
+from dataclasses import replace
+from datetime import timedelta
+
+from portal import db
+from portal.core.actor import system_actor
+from portal.core.ids import new_id
+from portal.identity.people.service import edit_account
+from portal.members.registry.service import (
+    edit_member,
+    find_association,
+    get_association,
+    load_member,
+    set_association,
+)
+from portal.members.registry.validation import member_row
+from portal.members.seats.service import add_seat
+from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds import extension, progress
+from portal.signoffs.rounds.closing import close_due_rounds
+from portal.signoffs.voiding.service import void_approval
+from tests.support.actors import make_actor
+from tests.support.factories import make_person
+from tests.support.scenario import AT, DEADLINE, DUE
+from tests.support.scenario import LATER as DUE_LATER
+from tests.support.worker import run_jobs
+
+MAJORITY_OF_ANSWERS = {"kind": "share", "more_than": "1/2", "of": "answered", "by": "members"}
+OUTSIDER = "counsel@company-2.example"
+EXTENDED = DEADLINE + timedelta(days=7)
+REASON = "The invitation went to a mistyped address."
+
+
+def send_for_signature(scenario, rule="2/3"):
+    """Open a round at Standard assurance, and ask a person without an account to sign for member 2."""
+    scenario.open(rule, deadline=scenario.staff.at + timedelta(days=14), requests=False)
+    db.run(
+        requests.request_signature,
+        scenario.staff,
+        round_id=scenario.round.id,
+        member_id=scenario.member_ids[2],
+        name="Outside Counsel",
+        email=OUTSIDER,
+    )
+
+
+def run_round_jobs(scenario):
+    actor = system_actor(AT)
+    progress.report_milestones(actor)
+    close_due_rounds(actor)
+    return scenario.now().state
+
+
+def extend(scenario, deadline=EXTENDED, *, at=AT, reason="Two boards meet next week.", shown=None, **options):
+    actor = replace(scenario.staff, at=at)
+    return db.run(
+        extension.extend_round,
+        actor,
+        round_id=scenario.round.id,
+        deadline=deadline,
+        reason=reason,
+        expected_deadline=shown or scenario.now().deadline,
+        **options,
+    )
+
+
+def publish_new_revision(scenario):
+    """Publish a new revision, which supersedes the open vote."""
+    scenario.publish(change=lambda _code, text: text.replace(DUE, DUE_LATER))
+
+
+def void(scenario, signoff, *, actor=None, reason=REASON):
+    return db.run(
+        void_approval,
+        actor or scenario.staff,
+        round_id=scenario.round.id,
+        signoff_id=signoff.id,
+        reason=reason,
+    )
+
+
+def rename_company(scenario, index, name, at=None):
+    actor = system_actor(at or scenario.staff.at)
+    member = db.fetch(load_member, scenario.member_ids[index])
+    row = member_row({"name_en": name, "country": "NL"}, weight=1)
+    db.run(edit_member, actor, member_id=member.id, row=row, expected_digest=member.digest)
+    run_jobs(actor.at)
+
+
+def rename_signer(scenario, index, name):
+    member_id = scenario.member_ids[index]
+    actor = scenario.signatories[member_id] = replace(scenario.signatories[member_id], person_name=name)
+    db.run(edit_account, actor, name=name, language="en")
+    run_jobs(actor.at)
+
+
+def enable_separation_of_duties(scenario):
+    def change(session, actor):
+        association = find_association(session, actor)
+        set_association(
+            session,
+            actor,
+            names=association.names,
+            code=association.code,
+            address=association.address,
+            contact=association.contact,
+            choices={"officers_apart": True},
+        )
+
+    db.run(change, scenario.staff)
+
+
+def set_two_person_rule(scenario, enabled=True):
+    association = db.read(lambda s, _a: get_association(s), scenario.staff)
+    db.run(
+        set_association,
+        system_actor(AT),
+        names=association.names,
+        code=association.code,
+        address=association.address,
+        contact=association.contact,
+        choices={"two_people": enabled},
+    )
+
+
+def add_colleague(scenario, *roles, member=0, name="Clerk"):
+    person = make_person(f"{new_id()}@example.example", name)
+    member_id = scenario.member_ids[member]
+    db.run(add_seat, system_actor(AT), person_id=person.id, member_id=member_id, roles=roles)
+    return make_actor(*roles, person_id=person.id, person_name=name, member_id=member_id, at=AT)
