@@ -1,22 +1,14 @@
 """Write the baseline of release 0.5, which must be on ``PYTHONPATH``. See README.md for how to run it."""
 
-import argparse
-import tempfile
-from datetime import UTC, datetime, timedelta
-from pathlib import Path
 from typing import Any
 
 import make_baseline_eaa2cad4 as previous
 import sqlalchemy as sa
-import time_machine
-from client import CODE_PATTERN, LINK_PATTERN, Browser
-from make_baseline_0b8a28bf import SIGNERS
+from client import LINK_PATTERN, Browser
+from link_scenario import SIGNERS
 from make_baseline_eaa2cad4 import TEXTS
-from recording import download_files, run_command, save_baseline
 
 from portal import db
-from portal.app import create_app
-from portal.config import from_environment
 from portal.correspondence import entries
 from portal.drafting import service as drafting
 from portal.drafting.imports.reader import import_file
@@ -46,9 +38,7 @@ class Scenario(previous.Scenario):
     def answer(self, signer: str, **fields: str) -> str:
         """Answer through the signer's latest link, confirm with a code and return the sign-off's ID."""
         before = list_signoff_ids()
-        browser = Browser(self.app).open_page(self.read_email(signer, LINK_PATTERN))
-        browser.submit_form(**{"decision": "approve", "title": "Director"} | fields)
-        browser.submit_form(email_code=self.read_email(signer, CODE_PATTERN))
+        browser = self.submit_answer(signer, **fields)
         if list_signoff_ids() == before:  # The works list is shown first.
             browser.submit_form(decision="approve")
         added = list_signoff_ids() - before
@@ -84,19 +74,20 @@ class Scenario(previous.Scenario):
         _, facts = self.send_finished_pdf("Canal fees")
         self.manifest["open_pdf"] = facts | {"unused_link": self.read_email("dune", LINK_PATTERN)}
 
+    def add_member(self, contact: sending.Signer, **fields: str) -> str:
+        row = members.MemberRow(
+            names={"en": contact.company},
+            country="GB",
+            contact_email=contact.email,
+            contact_name=contact.name,
+            contact_language="en",
+            **fields,
+        )
+        return db.run(members.create_member, self.act_as_staff(), row=row, require_reading=False).id
+
     def add_contacts(self) -> None:
         """Invite two contacts. One joins and proposes another name for the company."""
-        ids = []
-        for contact in CONTACTS.values():
-            row = members.MemberRow(
-                names={"en": contact.company},
-                country="GB",
-                contact_email=contact.email,
-                contact_name=contact.name,
-                contact_title="Director",
-                contact_language="en",
-            )
-            ids.append(db.run(members.create_member, self.act_as_staff(), row=row, require_reading=False).id)
+        ids = [self.add_member(contact, contact_title="Director") for contact in CONTACTS.values()]
         db.run(invite_contacts, self.act_as_staff(), member_ids=ids)
         page = Browser(self.app).open_page(self.read_email("gale", INVITATION_PATTERN))
         page.submit_form(name_en=PROPOSED_NAME, answer="accept")
@@ -105,30 +96,17 @@ class Scenario(previous.Scenario):
             "invitation": self.read_email("heath", INVITATION_PATTERN),
         }
 
-
-def write_baseline(target: Path, scratch: Path, clock: time_machine.Traveller) -> None:
-    snapshot = scratch / "snapshot"
-    app = create_app(from_environment({"RENSHO_DATA": str(snapshot / "data")}))
-    run_command(app, "init")
-    scenario = Scenario(app, clock, snapshot / "data" / "outbox")
-    scenario.issue_letter()
-    scenario.create_token()
-    scenario.deliver()
-    scenario.worker.drain(scenario.act_as_staff().at)
-    scenario.record_chronology()
-    scenario.add_finished_pdfs()
-    scenario.manifest["open_round"] = scenario.start_round("Use of our members' recordings")
-    scenario.add_contacts()
-    scenario.rename_member()
-    scenario.write_receipts(snapshot / "receipts")
-    extra = {f"/issues/{scenario.manifest['sealed_pdf']['issue']}/public/letter.pdf": "finished.pdf"}
-    download_files(app, scenario.manifest, snapshot / "downloads", extra)
-    save_baseline(app, scenario.manifest, snapshot, target, db.get_database().dispose)
+    def fill(self) -> None:
+        self.issue_and_deliver()
+        self.record_chronology()
+        self.add_finished_pdfs()
+        self.manifest["open_round"] = self.start_round("Use of our members' recordings")
+        self.add_contacts()
+        self.rename_member()
+        self.extra_downloads = {
+            f"/issues/{self.manifest['sealed_pdf']['issue']}/public/letter.pdf": "finished.pdf"
+        }
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("target", type=Path, help="folder to create, such as baselines/<release>")
-    start = datetime.now(UTC) - timedelta(hours=6)  # Each step of the scenario takes a simulated minute.
-    with tempfile.TemporaryDirectory() as scratch_folder, time_machine.travel(start) as traveller:
-        write_baseline(parser.parse_args().target.resolve(), Path(scratch_folder), traveller)
+    Scenario.main()

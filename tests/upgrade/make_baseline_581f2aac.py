@@ -1,21 +1,12 @@
 """Write the baseline of release 0.9, which must be on ``PYTHONPATH``. See README.md for how to run it."""
 
-import argparse
-import tempfile
-from datetime import UTC, datetime, timedelta
-from pathlib import Path
+from datetime import timedelta
 
 import lxml.html
 import make_baseline_71ec6a8c as previous
-import time_machine
 from client import LINK_PATTERN
-from make_baseline_0b8a28bf import PASSWORD
 from make_baseline_eaa2cad4 import TEXT
-from recording import download_files, run_command, save_baseline
-
-from portal import db
-from portal.app import create_app
-from portal.config import from_environment
+from recording import PASSWORD
 
 CORRECTED_NAME = "Harbor Commission"
 
@@ -45,28 +36,13 @@ class Scenario(previous.Scenario):
             "unused_link": link,
         }
 
-
-def write_baseline(target: Path, scratch: Path, clock: time_machine.Traveller) -> None:
-    snapshot = scratch / "snapshot"
-    app = create_app(from_environment({"RENSHO_DATA": str(snapshot / "data")}))
-    run_command(app, "init")
-    scenario = Scenario(app, clock, snapshot / "data" / "outbox")
-    scenario.issue_letter()
-    scenario.create_token()
-    scenario.deliver()
-    scenario.worker.drain(scenario.act_as_staff().at)
-    scenario.record_chronology()
-    scenario.worker.drain(scenario.act_as_staff().at)
-    scenario.manifest["open_round"] = scenario.start_round("Use of our members' recordings")
-    scenario.start_corrected_round()
-    scenario.write_receipts(snapshot / "receipts")
-    download_files(app, scenario.manifest, snapshot / "downloads", {})
-    save_baseline(app, scenario.manifest, snapshot, target, db.get_database().dispose)
+    def fill(self) -> None:
+        self.issue_and_deliver()
+        self.record_chronology()
+        self.run_worker()
+        self.manifest["open_round"] = self.start_round("Use of our members' recordings")
+        self.start_corrected_round()
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("target", type=Path, help="folder to create, such as baselines/<release>")
-    start = datetime.now(UTC) - timedelta(hours=6)  # Each step of the scenario takes a simulated minute.
-    with tempfile.TemporaryDirectory() as scratch_folder, time_machine.travel(start) as traveller:
-        write_baseline(parser.parse_args().target.resolve(), Path(scratch_folder), traveller)
+    Scenario.main()

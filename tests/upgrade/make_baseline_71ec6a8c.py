@@ -1,26 +1,18 @@
 """Write the baseline of release 0.8, which must be on ``PYTHONPATH``. See README.md for how to run it."""
 
-import argparse
-import tempfile
-from datetime import UTC, datetime, timedelta
-from pathlib import Path
+from datetime import UTC, datetime
 
 import make_baseline_6f0a8feb as previous
 import pyotp
-import time_machine
 from client import LINK_PATTERN
-from make_baseline_0b8a28bf import PASSWORD, SIGNERS
+from link_scenario import SIGNERS
 from make_baseline_31af2408 import INVITATION_PATTERN, list_signoff_ids
 from make_baseline_eaa2cad4 import TEXT
-from recording import download_files, run_command, save_baseline
+from recording import PASSWORD
 
 from portal import db
-from portal.app import create_app
-from portal.config import from_environment
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.drafting import service as drafting
-from portal.drafting.imports.reader import import_text
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.sending import service as sending
@@ -38,14 +30,7 @@ SIGNERS["officer"] = sending.Signer("Fictional Creators Association", "Pia Wren"
 class Scenario(previous.Scenario):
     """Use the steps of 0.7's scenario to store what 0.8 added."""
 
-    def create_letter(self, text: str) -> drafting.LetterView:
-        return db.run(
-            sending.create_letter,
-            self.act_as_staff(),
-            addressee=ADDRESSEE,
-            imported=import_text(text, markdown=True),
-            collects_works=True,
-        )
+    addressee = ADDRESSEE
 
     def start_addressed_round(self) -> None:
         """Leave a round open with one signature, one recorded approval and two companies yet to answer."""
@@ -82,7 +67,7 @@ class Scenario(previous.Scenario):
         round_ = self.send(self.create_letter(TEXT.format(subject="Dredging fees")).id, ["gale"])
         page = self.open_as_staff(f"/rounds/{round_.id}/signers/{member_id}")
         page.submit_form(name="Quin Sorrel", email="quin@gale.example", cases=[], remove_seats=seat.id)
-        self.worker.drain(self.act_as_staff().at)
+        self.run_worker()
         (seat,) = db.read(members.list_seats, self.act_as_staff(), member_id=member_id)
         assert seat.awaits_removal
         self.manifest["people"]["replaced"] = user | {"totp": secret}
@@ -100,30 +85,15 @@ class Scenario(previous.Scenario):
         )
         self.manifest["officer_invitation"] = self.read_email("officer", INVITATION_PATTERN)
 
-
-def write_baseline(target: Path, scratch: Path, clock: time_machine.Traveller) -> None:
-    snapshot = scratch / "snapshot"
-    app = create_app(from_environment({"RENSHO_DATA": str(snapshot / "data")}))
-    run_command(app, "init")
-    scenario = Scenario(app, clock, snapshot / "data" / "outbox")
-    scenario.issue_letter()
-    scenario.create_token()
-    scenario.deliver()
-    scenario.worker.drain(scenario.act_as_staff().at)
-    scenario.record_chronology()
-    scenario.worker.drain(scenario.act_as_staff().at)
-    scenario.manifest["open_round"] = scenario.start_round("Use of our members' recordings")
-    scenario.invite_officer()
-    scenario.start_addressed_round()
-    scenario.replace_account()
-    scenario.write_receipts(snapshot / "receipts")
-    download_files(app, scenario.manifest, snapshot / "downloads", {})
-    save_baseline(app, scenario.manifest, snapshot, target, db.get_database().dispose)
+    def fill(self) -> None:
+        self.issue_and_deliver()
+        self.record_chronology()
+        self.run_worker()
+        self.manifest["open_round"] = self.start_round("Use of our members' recordings")
+        self.invite_officer()
+        self.start_addressed_round()
+        self.replace_account()
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("target", type=Path, help="folder to create, such as baselines/<release>")
-    start = datetime.now(UTC) - timedelta(hours=6)  # Each step of the scenario takes a simulated minute.
-    with tempfile.TemporaryDirectory() as scratch_folder, time_machine.travel(start) as traveller:
-        write_baseline(parser.parse_args().target.resolve(), Path(scratch_folder), traveller)
+    Scenario.main()

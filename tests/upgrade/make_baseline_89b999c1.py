@@ -1,23 +1,17 @@
 """Write the baseline of release 0.6, which must be on ``PYTHONPATH``. See README.md for how to run it."""
 
-import argparse
-import tempfile
 from dataclasses import replace
-from datetime import UTC, datetime, timedelta
-from pathlib import Path
+from datetime import timedelta
 from typing import Any
 
 import lxml.html
 import make_baseline_31af2408 as previous
-import time_machine
 from client import CODE_PATTERN, LINK_PATTERN, Browser
-from make_baseline_0b8a28bf import SIGNERS
+from link_scenario import SIGNERS
 from make_baseline_eaa2cad4 import TEXT
-from recording import download_files, run_command, save_baseline, sign_in_as_staff
+from recording import sign_in_as_staff
 
 from portal import db
-from portal.app import create_app
-from portal.config import from_environment
 from portal.dashboard.people.listing import list_people
 from portal.members import service as members
 from portal.members.people.colleagues import CompanyPerson, get_person_entry_id
@@ -60,18 +54,11 @@ class Scenario(previous.Scenario):
         person_id = get_person_entry_id(member_id, SIGNERS[key].email)
         page = self.open_as_staff(f"/members/{member_id}/people/{action}?person={person_id}")
         page.press_button("Save" if action == "correct" else "Remove person", **fields)
-        self.worker.drain(self.act_as_staff().at)
+        self.run_worker()
 
     def add_companies(self) -> None:
         for contact in CONTACTS.values():
-            row = members.MemberRow(
-                names={"en": contact.company},
-                country="GB",
-                contact_email=contact.email,
-                contact_name=contact.name,
-                contact_language="en",
-            )
-            db.run(members.create_member, self.act_as_staff(), row=row, require_reading=False)
+            self.add_member(contact)
         for key in ("colleague", "former_colleague"):
             person = CompanyPerson(SIGNERS[key].email, SIGNERS[key].name)
             db.run(add_colleague, self.act_as_staff(), member_id=self.find_member(key).id, person=person)
@@ -129,7 +116,7 @@ class Scenario(previous.Scenario):
             signoff_id=signoff_id,
             reason="No authority.",
         )
-        self.worker.drain(self.act_as_staff().at)
+        self.run_worker()
 
     def record_signers(self) -> None:
         """Record whom each company's page shows as its signer."""
@@ -141,32 +128,17 @@ class Scenario(previous.Scenario):
             if entry.is_signer
         }
 
-
-def write_baseline(target: Path, scratch: Path, clock: time_machine.Traveller) -> None:
-    snapshot = scratch / "snapshot"
-    app = create_app(from_environment({"RENSHO_DATA": str(snapshot / "data")}))
-    run_command(app, "init")
-    scenario = Scenario(app, clock, snapshot / "data" / "outbox")
-    scenario.issue_letter()
-    scenario.create_token()
-    scenario.deliver()
-    scenario.worker.drain(scenario.act_as_staff().at)
-    scenario.record_chronology()
-    scenario.worker.drain(scenario.act_as_staff().at)
-    scenario.manifest["open_round"] = scenario.start_round("Use of our members' recordings")
-    scenario.add_companies()
-    scenario.change_signers()
-    scenario.save_draft()
-    scenario.void_signature()
-    scenario.record_signers()
-    scenario.write_receipts(snapshot / "receipts")
-    download_files(app, scenario.manifest, snapshot / "downloads", {})
-    save_baseline(app, scenario.manifest, snapshot, target, db.get_database().dispose)
+    def fill(self) -> None:
+        self.issue_and_deliver()
+        self.record_chronology()
+        self.run_worker()
+        self.manifest["open_round"] = self.start_round("Use of our members' recordings")
+        self.add_companies()
+        self.change_signers()
+        self.save_draft()
+        self.void_signature()
+        self.record_signers()
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("target", type=Path, help="folder to create, such as baselines/<release>")
-    start = datetime.now(UTC) - timedelta(hours=6)  # Each step of the scenario takes a simulated minute.
-    with tempfile.TemporaryDirectory() as scratch_folder, time_machine.travel(start) as traveller:
-        write_baseline(parser.parse_args().target.resolve(), Path(scratch_folder), traveller)
+    Scenario.main()

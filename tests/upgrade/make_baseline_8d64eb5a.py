@@ -1,53 +1,23 @@
 """Write the baseline of release 0.2, which must be on ``PYTHONPATH``. See README.md for how to run it."""
 
-import argparse
 import io
-import tempfile
-from dataclasses import replace
-from datetime import UTC, datetime, timedelta
-from pathlib import Path
-from typing import Any
 
-import pyotp
-import time_machine
-from client import CODE_PATTERN, LINK_PATTERN, Browser, FormParser, find_in_outbox
-from flask import Flask
-from PIL import Image
-from recording import download_files, run_command, save_baseline
+from client import LINK_PATTERN, FormParser
+from link_scenario import SIGNERS, LinkScenario, draw_image
 
 from portal import db
-from portal.api.auth import tokens
-from portal.api.rest.scopes import Scope
-from portal.app import create_app
 from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
-from portal.config import from_environment
-from portal.core.actor import Actor, Factor, FactorKind, StepUpProof, system_actor
-from portal.core.permissions import Role
 from portal.drafting import service as drafting
-from portal.drafting.imports.reader import import_text
-from portal.evidence import service as evidence
-from portal.identity import service as identity
 from portal.letters import service as letters
-from portal.members import service as members
 from portal.members.registry import logos
 from portal.ops.settings import changes, seals
 from portal.rehearsal import scenario as steps
 from portal.sending import service as sending
 from portal.signoffs import service as signoffs
 from portal.signoffs import signatures
-from portal.signoffs.receipts.pdf import render_receipt_pdf
 from tests.ops.settings import fakes  # That release's module.
 
-PASSWORD = "paper kites above the old canal"
-STAFF = {"name": "雲野 葵", "email": "staff@association.example"}
-STAFF_ROLES = [Role.case_manager, Role.counsel, Role.administrator, Role.auditor, Role.officer]
-SIGNERS = {
-    "aoba": sending.Signer("Aoba Animation Inc.", "Kaede Yoshida", "kaede@aoba.example"),
-    "brume": sending.Signer("Éditions Brume SAS", "Hélène Aubépine", "helene@brume.example"),
-    "chidori": sending.Signer("Chidori Puppets K.K.", "Minato Chidori", "minato@chidori.example"),
-    "dune": sending.Signer("Dune Radio Ltd", "Ivo Marsh", "ivo@dune.example"),
-    "elm": sending.Signer("Elm Street Comics LLC", "Nora Quill", "nora@elm.example"),
-}
+SIGNERS["elm"] = sending.Signer("Elm Street Comics LLC", "Nora Quill", "nora@elm.example")
 RICH_TEXT = """# Use of our members' works
 
 Dear Commissioner,
@@ -71,98 +41,14 @@ DRAFT_SUBJECT = "Archive opening hours"
 REVISED_TEXT = "Please lower the fees."
 
 
-def draw_image(color: str) -> bytes:
-    """Return a small PNG with a colored bar on white."""
-    image, file = Image.new("RGB", (240, 120), "white"), io.BytesIO()
-    image.paste(color, (20, 30, 220, 90))
-    image.save(file, "PNG")
-    return file.getvalue()
-
-
-class Scenario:
+class Scenario(LinkScenario):
     """Fill an installation at Standard assurance, in which no signer has an account."""
 
-    def __init__(self, app: Flask, clock: time_machine.Traveller, outbox: Path) -> None:
-        self.app, self.clock, self.outbox = app, clock, outbox
-        self.installation = app.extensions["rensho-house"]
-        self.worker = app.extensions["rensho-worker"]()
-        self.manifest: dict[str, Any] = {
-            "password": PASSWORD,
-            "signers": {
-                key: {"company": s.company, "name": s.name, "email": s.email} for key, s in SIGNERS.items()
-            },
-        }
-        self.seat = self.create_staff()
-
-    def create_staff(self) -> members.SeatView:
-        system, secret = system_actor(datetime.now(UTC)), pyotp.random_base32()
-        db.run(
-            members.set_association,
-            system,
-            names={"en": "Fictional Creators Association", "ja": "架空創作者協会"},
-            code="FCA",
-            address={"en": ["1 Canal Street"]},
-            contact="office@association.example",
-            language="en",
-            settings={"assurance": "standard"},
-        )
-        person = db.run(identity.create_person, system, **STAFF, language="en", password=PASSWORD)
-        db.run(identity.store_totp_secret, system, person_id=person.id, secret=secret)
-        self.manifest["people"] = {"staff": STAFF | {"totp": secret}}
-        return db.run(
-            members.add_seat,
-            system,
-            person_id=person.id,
-            member_id=None,
-            roles=STAFF_ROLES,
-            title={"en": "Chair"},
-        )
-
-    def act_as_staff(self) -> Actor:
-        """Advance the clock and return the staff user, who has used every kind of authentication factor."""
-        self.clock.shift(timedelta(minutes=1))
-        now = datetime.now(UTC)
-        used = tuple(Factor(kind, now) for kind in FactorKind)
-        actor = steps.actor_for_seat(self.seat, now)
-        return replace(actor, factors=used[:3], proof=StepUpProof(None, "", now, used[3:]))
-
-    def read_email(self, signer: str, pattern: str) -> str:
-        self.worker.drain(self.act_as_staff().at)
-        return find_in_outbox(self.outbox, SIGNERS[signer].email, pattern)
-
-    def create_letter(self, text: str) -> drafting.LetterView:
-        return db.run(
-            sending.create_letter,
-            self.act_as_staff(),
-            addressee={"names": {"en": "Harbour Commission"}},
-            imported=import_text(text, markdown=True),
-            collects_works=True,
-        )
-
-    def send(self, letter_id: str, signers: list[str], **options: Any) -> signoffs.RoundView:
-        """Open a vote that needs two approvals."""
-        staff = self.act_as_staff()
-        return db.run(
-            sending.send_for_signature,
-            staff,
-            letter_id=letter_id,
-            signers=[SIGNERS[key] for key in signers],
-            rule={"kind": "count", "at_least": 2},
-            deadline=staff.at + timedelta(days=8),
-            **options,
-        )
-
-    def answer(self, signer: str, **fields: str) -> str:
-        """Answer through the signer's latest link, confirm with a code and return the sign-off's ID."""
-        browser = Browser(self.app).open_page(self.read_email(signer, LINK_PATTERN))
-        browser.submit_form(**{"decision": "approve", "title": "Director"} | fields)
-        browser.submit_form(email_code=self.read_email(signer, CODE_PATTERN))
-        return browser.response.request.path.split("/")[2]
+    approvals_needed = 2
 
     def approve_with_works(self, signer: str, round_id: str) -> str:
         """Open a code session, submit a works list, approve and return the sign-off's ID."""
-        browser = Browser(self.app).open_page(self.read_email(signer, LINK_PATTERN))
-        browser.submit_form(task="works").submit_form(email_code=self.read_email(signer, CODE_PATTERN))
+        browser = self.sign_in_by_link(signer, "works")
         table = "title,kind,year\n青葉の灯台,film,2019\nPaper Moon,film,2021\n".encode()
         browser.submit_form(file=(io.BytesIO(table), "works.csv"))
         (form,) = [
@@ -173,31 +59,18 @@ class Scenario:
         browser.submit_form(decision="approve", title="Director", naming="public")
         return browser.response.request.path.split("/")[2]
 
-    def get_member_id(self, signer: str) -> str:
-        registry = db.read(members.list_members, self.act_as_staff())
-        return next(member.id for member in registry if SIGNERS[signer].company in member.names.values())
-
     def issue_letter(self) -> None:
         """Issue a letter with rich text, a logo, a signature image, an exhibit, works and an unnamed signer."""
         files, letter = self.installation.files, self.create_letter(RICH_TEXT)
         signature = signatures.prepare_signature_image(draw_image("navy"))
         db.run(signatures.set_signature_image, self.act_as_staff(), image=signature, files=files)
-        db.run(
-            evidence.add_exhibit,
-            self.act_as_staff(),
-            campaign_id=letter.campaign_id,
-            title={"en": "Generated lighthouse"},
-            captured_at=datetime.now(UTC) - timedelta(days=1),
-            data=draw_image("teal"),
-            file_name="lighthouse.png",
-            files=files,
-            still=draw_image("teal"),
-        )
+        still = draw_image("teal")
+        self.add_exhibit(letter, "Generated lighthouse", "lighthouse.png", still, still=still)
         options = LetterOptions(
             numbered=True, signatories=SignatoryStyle.logos, contact={"name": "Aoi Kumono"}
         )
         vote = self.send(letter.id, ["aoba", "brume", "chidori", "dune"], letter_options=options)
-        logo, member_id = logos.prepare_logo(draw_image("green")), self.get_member_id("aoba")
+        logo, member_id = logos.prepare_logo(draw_image("green")), self.find_member("aoba").id
         db.run(logos.set_member_logo, self.act_as_staff(), member_id=member_id, png=logo, files=files)
         self.manifest["signoffs"] = {
             "abstain": self.answer("dune", decision="abstain"),
@@ -251,7 +124,7 @@ class Scenario:
         vote = self.send(letter.id, ["chidori", "dune"], note="We now ask for lower fees.")
         self.manifest["revised_vote"] = {
             "round": vote.id,
-            "member": self.get_member_id("chidori"),
+            "member": self.find_member("chidori").id,
             "text": REVISED_TEXT,
             "links": [first_link, self.read_email("chidori", LINK_PATTERN)],
         }
@@ -273,50 +146,21 @@ class Scenario:
             "signers": signers,
         }
 
-    def create_token(self) -> None:
-        options = {"name": "Upgrade test", "valid_for": timedelta(days=30), "scopes": list(Scope)}
-        self.manifest["token"] = db.run(tokens.create_token, self.act_as_staff(), **options).secret
-
-    def write_receipts(self, folder: Path) -> None:
-        folder.mkdir()
-        for kind, signoff_id in self.manifest["signoffs"].items():
-            proof = db.read(
-                signoffs.get_proof_document,
-                self.act_as_staff(),
-                signoff_id=signoff_id,
-                vkey=self.installation.log_key.vkey,
-            )
-            for language in ("en", "ja"):
-                (folder / f"{kind}.{language}.pdf").write_bytes(render_receipt_pdf(proof, language))
-
-
-def write_baseline(target: Path, scratch: Path, clock: time_machine.Traveller) -> None:
-    snapshot = scratch / "snapshot"
-    app = create_app(from_environment({"RENSHO_DATA": str(snapshot / "data")}))
-    run_command(app, "init")
-    scenario = Scenario(app, clock, snapshot / "data" / "outbox")
-    scenario.issue_letter()
-    scenario.upload_seal()
-    scenario.leave_vote_open()
-    scenario.send_twice()
-    scenario.leave_draft()
-    scenario.create_token()
-    scenario.worker.drain(scenario.act_as_staff().at)
-    scenario.write_receipts(snapshot / "receipts")
-    manifest = scenario.manifest
-    extra = {
-        "/verify/seal.pem": "uploaded-seal.pem",
-        f"/verify/seal.pem?fingerprint={manifest['first_seal']}": "seal.pem",
-        "/account/signature.png": "signature.png",
-        f"/members/{manifest['logo_member']}/logo.png": "logo.png",
-    }
-    download_files(app, manifest, snapshot / "downloads", extra)
-    save_baseline(app, manifest, snapshot, target, db.get_database().dispose)
+    def fill(self) -> None:
+        self.issue_letter()
+        self.upload_seal()
+        self.leave_vote_open()
+        self.send_twice()
+        self.leave_draft()
+        self.create_token()
+        self.run_worker()
+        self.extra_downloads = {
+            "/verify/seal.pem": "uploaded-seal.pem",
+            f"/verify/seal.pem?fingerprint={self.manifest['first_seal']}": "seal.pem",
+            "/account/signature.png": "signature.png",
+            f"/members/{self.manifest['logo_member']}/logo.png": "logo.png",
+        }
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("target", type=Path, help="folder to create, such as baselines/<release>")
-    start = datetime.now(UTC) - timedelta(hours=6)  # Each step of the scenario takes a simulated minute.
-    with tempfile.TemporaryDirectory() as scratch_folder, time_machine.travel(start) as traveller:
-        write_baseline(parser.parse_args().target.resolve(), Path(scratch_folder), traveller)
+    Scenario.main()

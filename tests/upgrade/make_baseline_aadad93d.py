@@ -1,36 +1,17 @@
 """Write the baseline of release 1.0, which must be on ``PYTHONPATH``. See README.md for how to run it."""
 
-import argparse
-import io
-import tempfile
-from datetime import UTC, datetime, timedelta
-from pathlib import Path
-
 import make_baseline_b9495e4d as previous
-import time_machine
+from base_scenario import draw_pdf
 from client import LINK_PATTERN
-from make_baseline_0b8a28bf import SIGNERS
+from link_scenario import SIGNERS
 from make_baseline_eaa2cad4 import TEXT
-from recording import download_files, run_command, save_baseline
-from reportlab.pdfgen.canvas import Canvas
 
 from portal import db
-from portal.app import create_app
-from portal.config import from_environment
 from portal.drafting import service as drafting
 from portal.evidence import service as evidence
 from portal.sending import service as sending
 
 EXHIBIT_TITLE = "Table of fees"
-
-
-def draw_pdf(text: str) -> bytes:
-    """Return a PDF with one line of text."""
-    file = io.BytesIO()
-    canvas = Canvas(file)
-    canvas.drawString(72, 720, text)
-    canvas.save()
-    return file.getvalue()
 
 
 class Scenario(previous.Scenario):
@@ -39,23 +20,14 @@ class Scenario(previous.Scenario):
     def create_letter(self, text: str) -> drafting.LetterView:
         """Create a letter whose exhibit is a PDF from staff, without a capture time."""
         letter = super().create_letter(text)
-        db.run(
-            evidence.add_exhibit,
-            self.act_as_staff(),
-            campaign_id=letter.campaign_id,
-            title={"en": EXHIBIT_TITLE},
-            captured_at=None,
-            data=draw_pdf(EXHIBIT_TITLE),
-            file_name="fees.pdf",
-            files=self.installation.files,
-        )
+        self.add_exhibit(letter, EXHIBIT_TITLE, "fees.pdf", draw_pdf(EXHIBIT_TITLE), captured_at=None)
         return letter
 
     def deliver(self) -> None:
         """Email the issued letter with its exhibit's file."""
         page = self.open_as_staff(f"/issues/{self.manifest['issue']}/send")
         page.submit_form(to="clerk@harbour.example", note="The letter is attached.", exhibits="1")
-        self.worker.drain(self.act_as_staff().at)
+        self.run_worker()
         (exhibit,) = db.fetch(evidence.load_exhibits, self.manifest["campaign"])
         self.manifest["exhibit"] = {"id": exhibit.id, "title": EXHIBIT_TITLE, "sha256": exhibit.sha256}
 
@@ -83,25 +55,13 @@ class Scenario(previous.Scenario):
             "link": self.read_email("brume", LINK_PATTERN),
         }
 
-
-def write_baseline(target: Path, scratch: Path, clock: time_machine.Traveller) -> None:
-    snapshot = scratch / "snapshot"
-    app = create_app(from_environment({"RENSHO_DATA": str(snapshot / "data")}))
-    run_command(app, "init")
-    scenario = Scenario(app, clock, snapshot / "data" / "outbox")
-    scenario.issue_letter()
-    scenario.create_token()
-    scenario.deliver()
-    scenario.start_signed_round()
-    scenario.circulate_draft()
-    scenario.write_receipts(snapshot / "receipts")
-    download_files(app, scenario.manifest, snapshot / "downloads", {})
-    save_baseline(app, scenario.manifest, snapshot, target, db.get_database().dispose)
+    def fill(self) -> None:
+        self.issue_letter()
+        self.create_token()
+        self.deliver()
+        self.start_signed_round()
+        self.circulate_draft()
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("target", type=Path, help="folder to create, such as baselines/<release>")
-    start = datetime.now(UTC) - timedelta(hours=6)  # Each step of the scenario takes a simulated minute.
-    with tempfile.TemporaryDirectory() as scratch_folder, time_machine.travel(start) as traveller:
-        write_baseline(parser.parse_args().target.resolve(), Path(scratch_folder), traveller)
+    Scenario.main()

@@ -1,22 +1,15 @@
 """Write the baseline of release 0.10, which must be on ``PYTHONPATH``. See README.md for how to run it."""
 
-import argparse
 import io
-import tempfile
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
 from typing import Any
 
 import make_baseline_581f2aac as previous
-import time_machine
 from client import LINK_PATTERN
-from make_baseline_0b8a28bf import SIGNERS, draw_image
+from link_scenario import SIGNERS, draw_image
 from make_baseline_eaa2cad4 import TEXT
-from recording import download_files, run_command, save_baseline
 
 from portal import db
-from portal.app import create_app
-from portal.config import from_environment
 from portal.drafting import service as drafting
 from portal.evidence import offers
 from portal.evidence import service as evidence
@@ -72,17 +65,7 @@ class Scenario(previous.Scenario):
         (offer,) = db.read(offers.list_offers, self.act_as_staff(), campaign_id=letter.campaign_id)
         title = {"en": "Generated puppet"}
         db.run(offers.accept_offer, self.act_as_staff(), offer_id=offer.id, files=files, title=title)
-        db.run(
-            evidence.add_exhibit,
-            self.act_as_staff(),
-            campaign_id=letter.campaign_id,
-            title={"en": "Private capture"},
-            captured_at=captured_at,
-            data=draw_image("navy"),
-            file_name="capture.png",
-            files=files,
-            addressee_only=True,
-        )
+        self.add_exhibit(letter, "Private capture", "capture.png", draw_image("navy"), addressee_only=True)
         round_ = self.send(letter.id, ["chidori", "dune"], pause_at_deadline=True)
         exhibits = [
             {"id": view.id, "number": view.number, "title": view.title["en"], "sha256": view.sha256}
@@ -107,31 +90,16 @@ class Scenario(previous.Scenario):
         unsealed = self.send_with_exhibits("Slipway fees", "Straw Otter")
         self.manifest["open_exhibits"] = unsealed | {"unused_link": self.read_email("dune", LINK_PATTERN)}
 
-
-def write_baseline(target: Path, scratch: Path, clock: time_machine.Traveller) -> None:
-    snapshot = scratch / "snapshot"
-    app = create_app(from_environment({"RENSHO_DATA": str(snapshot / "data")}))
-    run_command(app, "init")
-    scenario = Scenario(app, clock, snapshot / "data" / "outbox")
-    scenario.issue_letter()
-    scenario.create_token()
-    scenario.deliver()
-    scenario.worker.drain(scenario.act_as_staff().at)
-    scenario.start_shortened_round()
-    scenario.add_exhibit_letters()
-    scenario.write_receipts(snapshot / "receipts")
-    issue_id = scenario.manifest["sealed_exhibits"]["issue"]
-    extra = {
-        f"/issues/{issue_id}/{edition}/record.json": f"exhibits.{edition}.json"
-        for edition in ("public", "addressee")
-    }
-    download_files(app, scenario.manifest, snapshot / "downloads", extra)
-    save_baseline(app, scenario.manifest, snapshot, target, db.get_database().dispose)
+    def fill(self) -> None:
+        self.issue_and_deliver()
+        self.start_shortened_round()
+        self.add_exhibit_letters()
+        issue_id = self.manifest["sealed_exhibits"]["issue"]
+        self.extra_downloads = {
+            f"/issues/{issue_id}/{edition}/record.json": f"exhibits.{edition}.json"
+            for edition in ("public", "addressee")
+        }
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("target", type=Path, help="folder to create, such as baselines/<release>")
-    start = datetime.now(UTC) - timedelta(hours=6)  # Each step of the scenario takes a simulated minute.
-    with tempfile.TemporaryDirectory() as scratch_folder, time_machine.travel(start) as traveller:
-        write_baseline(parser.parse_args().target.resolve(), Path(scratch_folder), traveller)
+    Scenario.main()

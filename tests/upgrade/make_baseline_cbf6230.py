@@ -1,8 +1,6 @@
 """Write the baseline of release 0.1, which must be on ``PYTHONPATH``. See README.md for how to run it."""
 
-import argparse
 import gettext
-import tempfile
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -12,7 +10,7 @@ from unittest import mock
 import pyotp
 import time_machine
 from flask import Flask
-from recording import download_files, run_command, save_baseline
+from recording import PASSWORD, Recorder
 
 from portal import db
 from portal.api import tokens
@@ -36,7 +34,6 @@ from portal.signoffs.heard import Heard
 from portal.signoffs.receipt_paper import receipt_pdf
 from portal.works import service as works
 
-PASSWORD = "paper kites above the old canal"
 PENDING_RECIPIENT = "newcomer@aoba.example"
 UNSUBMITTED_TITLE = "Unsubmitted Lighthouse"
 MEMBER_ROLES = [Role.signatory, Role.manager, Role.contributor]
@@ -70,17 +67,20 @@ class OperatorCatalogue(gettext.NullTranslations):
         return f"de·{message}"
 
 
-class Scenario:
+class Scenario(Recorder):
     """Fill an installation with one sealed letter, one open vote and some pending work."""
 
-    def __init__(self, app: Flask, clock: time_machine.Traveller) -> None:
-        self.clock = clock
-        self.house = app.extensions["rensho-house"]
-        self.worker = app.extensions["rensho-worker"]()
+    def __init__(self, scratch: Path, clock: time_machine.Traveller) -> None:
+        super().__init__(scratch, clock)
         self.now = datetime.now(UTC)
         self.seats: dict[str, members.SeatView] = {}
         self.member_ids: dict[str, str] = {}
-        self.manifest: dict[str, Any] = {"people": {}, "signoffs": {}}
+
+    def create_app(self, environment: dict[str, str]) -> Flask:
+        return create_app(from_environment(environment))
+
+    def close_database(self) -> None:
+        db.current().dispose()
 
     def act_as(self, person: str) -> Act:
         """Advance the clock and return an actor who has used every kind of authentication factor."""
@@ -92,7 +92,7 @@ class Scenario:
 
     def create_people(self) -> None:
         system = system_act(self.now)
-        play.set_up_association(system, self.house, inputs.example_association()["association"])
+        play.set_up_association(system, self.installation, inputs.example_association()["association"])
         for slug, (names, reading, category, country) in MEMBERS.items():
             row = members.MemberRow(
                 names=names, reading=reading, category=category, country=country, kind="company", slug=slug
@@ -129,7 +129,9 @@ class Scenario:
         )
         brief = briefs.read_toml(source.encode(), "brief.toml")
         campaign = play.set_up_campaign(self.act_as("staff"), brief, self.member_ids.values(), "category")
-        play.add_exhibits(self.act_as("staff"), self.house, campaign.id, brief, inputs.example_stills()[:1])
+        play.add_exhibits(
+            self.act_as("staff"), self.installation, campaign.id, brief, inputs.example_stills()[:1]
+        )
         for slug, member_id in self.member_ids.items():
             db.run(
                 campaigns.answer, self.act_as(slug), campaign_id=campaign.id, member_id=member_id, join=True
@@ -203,7 +205,7 @@ class Scenario:
             decision="approve",
             shown=self.get_shown_digests("chidori", vote.id),
             uploads=[members.Upload("call.txt", b"Approved by telephone.")],
-            files=self.house.files,
+            files=self.installation.files,
             key=new_id(),
             consents=ANONYMOUS,
         )
@@ -218,7 +220,7 @@ class Scenario:
         db.run(signoffs.close_round, self.act_as("staff"), round_id=vote.id)
         digests = {"revision_digest": vote.revision_digest, "frame_digest": vote.frame_digest}
         db.run(signoffs.countersign, self.act_as("officer"), round_id=vote.id, **digests)
-        issue = play.issue(self.act_as("staff"), vote.letter_id, self.house, self.worker)
+        issue = play.issue(self.act_as("staff"), vote.letter_id, self.installation, self.worker)
         db.run(letters.publish, self.act_as("staff"), issue_id=issue.id)
         self.manifest |= {"issue": issue.id, "reference": issue.reference}
 
@@ -273,12 +275,24 @@ class Scenario:
                 signoffs.proof_document,
                 self.act_as("staff"),
                 signoff_id=signoff_id,
-                vkey=self.house.log_key.vkey,
+                vkey=self.installation.log_key.vkey,
             )
             for language in ("en", "ja"):
                 (folder / f"{kind}.{language}.pdf").write_bytes(receipt_pdf(proof, language))
         with mock.patch("portal.kernel.sentence.catalogue", return_value=OperatorCatalogue()):
             (folder / "third-language.pdf").write_bytes(receipt_pdf(proof, "de"))
+
+    def fill(self) -> None:
+        self.create_people()
+        self.issue_letter()
+        self.leave_vote_open()
+        self.create_credentials()
+        self.worker.drain(self.now)
+        self.enqueue_work()
+        self.manifest |= {
+            "pending_recipient": PENDING_RECIPIENT,
+            "unsubmitted_title": UNSUBMITTED_TITLE,
+        }
 
 
 def shorten_text(text: str, language: str) -> str:
@@ -292,30 +306,5 @@ def shorten_text(text: str, language: str) -> str:
     return "\n\n".join(blocks)
 
 
-def write_baseline(target: Path, scratch: Path, clock: time_machine.Traveller) -> None:
-    snapshot = scratch / "snapshot"
-    app = create_app(from_environment({"RENSHO_DATA": str(snapshot / "data")}))
-    run_command(app, "init")
-    scenario = Scenario(app, clock)
-    scenario.create_people()
-    scenario.issue_letter()
-    scenario.leave_vote_open()
-    scenario.create_credentials()
-    scenario.worker.drain(scenario.now)
-    scenario.write_receipts(snapshot / "receipts")
-    scenario.enqueue_work()
-    manifest = scenario.manifest | {
-        "password": PASSWORD,
-        "pending_recipient": PENDING_RECIPIENT,
-        "unsubmitted_title": UNSUBMITTED_TITLE,
-    }
-    download_files(app, manifest, snapshot / "downloads", {})
-    save_baseline(app, manifest, snapshot, target, db.current().dispose)
-
-
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("target", type=Path, help="folder to create, such as baselines/<release>")
-    start = datetime.now(UTC) - timedelta(hours=6)  # Each step of the scenario takes a simulated minute.
-    with tempfile.TemporaryDirectory() as scratch_folder, time_machine.travel(start) as traveller:
-        write_baseline(parser.parse_args().target.resolve(), Path(scratch_folder), traveller)
+    Scenario.main()

@@ -1,23 +1,16 @@
 """Write the baseline of release 0.4, which must be on ``PYTHONPATH``. See README.md for how to run it."""
 
-import argparse
 import io
-import tempfile
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
 from typing import Any
 
 import make_baseline_0b8a28bf as previous
-import time_machine
-from client import CODE_PATTERN, LINK_PATTERN, Browser
-from make_baseline_0b8a28bf import SIGNERS, draw_image
-from recording import download_files, run_command, save_baseline
+from client import LINK_PATTERN
+from link_scenario import SIGNERS, draw_image
 
 from portal import db
-from portal.app import create_app
 from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
-from portal.config import from_environment
 from portal.core.permissions import Role
 from portal.correspondence import entries
 from portal.correspondence import service as correspondence
@@ -52,10 +45,6 @@ TEXTS = {
 
 class Scenario(previous.Scenario):
     """Use the steps of 0.3's scenario to store what 0.4 added."""
-
-    def find_member(self, signer: str) -> members.MemberView:
-        companies = db.read(members.list_members, self.act_as_staff())
-        return next(member for member in companies if SIGNERS[signer].company in member.names.values())
 
     def start_round(self, subject: str) -> dict[str, Any]:
         """Send a letter that needs two signatures, and collect one from a company that withholds its name."""
@@ -107,9 +96,11 @@ class Scenario(previous.Scenario):
             "texts": TEXTS,
         }
 
-    def sign_in_by_link(self, signer: str, task: str) -> Browser:
-        browser = Browser(self.app).open_page(self.read_email(signer, LINK_PATTERN)).submit_form(task=task)
-        return browser.submit_form(email_code=self.read_email(signer, CODE_PATTERN))
+    def issue_and_deliver(self) -> None:
+        self.issue_letter()
+        self.create_token()
+        self.deliver()
+        self.run_worker()
 
     def offer_evidence(self) -> None:
         self.sign_in_by_link("aoba", "evidence").submit_form(
@@ -187,30 +178,15 @@ class Scenario(previous.Scenario):
         )
         self.manifest["invitation"] = self.read_email("fen", r"/invitation/[\w-]+")
 
-
-def write_baseline(target: Path, scratch: Path, clock: time_machine.Traveller) -> None:
-    snapshot = scratch / "snapshot"
-    app = create_app(from_environment({"RENSHO_DATA": str(snapshot / "data")}))
-    run_command(app, "init")
-    scenario = Scenario(app, clock, snapshot / "data" / "outbox")
-    scenario.manifest["paused_round"] = scenario.start_round("Use of our members' photographs")
-    clock.shift(timedelta(days=3))
-    scenario.issue_letter()
-    scenario.create_token()
-    scenario.deliver()
-    scenario.worker.drain(scenario.act_as_staff().at)
-    scenario.record_chronology()
-    scenario.manifest["open_round"] = scenario.start_round("Use of our members' recordings")
-    scenario.invite_user()
-    scenario.rename_member()
-    scenario.write_receipts(snapshot / "receipts")
-    download_files(app, scenario.manifest, snapshot / "downloads", {})
-    save_baseline(app, scenario.manifest, snapshot, target, db.get_database().dispose)
+    def fill(self) -> None:
+        self.manifest["paused_round"] = self.start_round("Use of our members' photographs")
+        self.clock.shift(timedelta(days=3))
+        self.issue_and_deliver()
+        self.record_chronology()
+        self.manifest["open_round"] = self.start_round("Use of our members' recordings")
+        self.invite_user()
+        self.rename_member()
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("target", type=Path, help="folder to create, such as baselines/<release>")
-    start = datetime.now(UTC) - timedelta(days=3, hours=6)  # The scenario waits for a deadline to pass.
-    with tempfile.TemporaryDirectory() as scratch_folder, time_machine.travel(start) as traveller:
-        write_baseline(parser.parse_args().target.resolve(), Path(scratch_folder), traveller)
+    Scenario.main(duration=timedelta(days=3, hours=6))  # The scenario waits for a deadline to pass.

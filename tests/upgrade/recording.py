@@ -1,17 +1,22 @@
 """Record an installation as a baseline. Shared by the generators; imports nothing from the project."""
 
+import argparse
 import json
 import shutil
+import sys
 import tarfile
-from collections.abc import Callable
-from datetime import UTC, datetime
+from abc import ABC, abstractmethod
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 import pyotp
+import time_machine
 from client import ApiClient, Browser
 from flask import Flask
 
+PASSWORD = "paper kites above the old canal"
 BACKUP_PASSPHRASE = "seven herons wait for the morning ferry"
 
 
@@ -93,38 +98,67 @@ def strip_owner(member: tarfile.TarInfo) -> tarfile.TarInfo:
     return member
 
 
-def save_baseline(
-    app: Flask,
-    manifest: dict[str, Any],
-    snapshot: Path,
-    target: Path,
-    close_database: Callable[[], None],
-    *,
-    backup_status: int = 0,
-) -> None:
-    """Add the API's responses to *snapshot*, then write it, a backup and the manifest to *target*."""
-    responses = record_api(
-        ApiClient(app, manifest["token"]), API_TREE | {f"/letters/{manifest['reference']}": {}}
-    )
-    (snapshot / "api.json").write_text(json.dumps(responses, ensure_ascii=False), "utf-8")
+class Recorder(ABC):
+    """A new installation in *scratch*, with extra settings. Each release's subclass fills it."""
 
-    target.mkdir(parents=True)
-    (target / "passphrase.txt").write_text(f"{BACKUP_PASSPHRASE}\n", "utf-8")
-    close_database()
-    for delivered in (snapshot / "data" / "outbox").glob("*.eml"):
-        delivered.unlink()
-    shutil.rmtree(snapshot / "data" / "template-cache", ignore_errors=True)  # It contains local paths.
-    with tarfile.open(target / "snapshot.tar.xz", "w:xz") as archive:
-        archive.add(snapshot, arcname=".", filter=strip_owner)
-    # After the snapshot, because the database records the backup's absolute path.
-    run_command(
-        app,
-        "backup",
-        str(target / "backup.rensho"),
-        "--keys",
-        str(target / "passphrase.txt"),
-        status=backup_status,
-    )
-    close_database()
-    manifest = manifest | {"created_at": datetime.now(UTC).isoformat()}
-    (target / "manifest.json").write_text(json.dumps(manifest, ensure_ascii=False, indent=1) + "\n", "utf-8")
+    def __init__(self, scratch: Path, clock: time_machine.Traveller, **environment: str) -> None:
+        self.clock, self.snapshot = clock, scratch / "snapshot"
+        self.outbox = self.snapshot / "data" / "outbox"
+        self.app = self.create_app({"RENSHO_DATA": str(self.snapshot / "data"), **environment})
+        run_command(self.app, "init")
+        self.installation = self.app.extensions["rensho-house"]
+        self.worker = self.app.extensions["rensho-worker"]()
+        self.manifest: dict[str, Any] = {"password": PASSWORD, "people": {}}
+        self.extra_downloads: dict[str, str] = {}
+        """The file names of further URLs to save."""
+
+    @abstractmethod
+    def create_app(self, environment: dict[str, str]) -> Flask: ...
+
+    @abstractmethod
+    def fill(self) -> None:
+        """Take the scenario's steps, and describe the results in the manifest."""
+
+    @abstractmethod
+    def write_receipts(self, folder: Path) -> None: ...
+
+    @abstractmethod
+    def close_database(self) -> None: ...
+
+    @classmethod
+    def main(cls, *, duration: timedelta = timedelta(hours=6), backup_status: int = 0) -> None:
+        """Write the baseline. The clock starts *duration* ago, as each step takes a simulated minute."""
+        parser = argparse.ArgumentParser(description=sys.modules[cls.__module__].__doc__)
+        parser.add_argument("target", type=Path, help="folder to create, such as baselines/<release>")
+        target = parser.parse_args().target.resolve()
+        with TemporaryDirectory() as scratch, time_machine.travel(datetime.now(UTC) - duration) as clock:
+            recorder = cls(Path(scratch), clock)
+            recorder.fill()
+            recorder.save(target, backup_status)
+
+    def save(self, target: Path, backup_status: int) -> None:
+        """Add receipts, downloads and API responses to the snapshot. Write it, a backup and the manifest."""
+        app, manifest, snapshot = self.app, self.manifest, self.snapshot
+        self.write_receipts(snapshot / "receipts")
+        download_files(app, manifest, snapshot / "downloads", self.extra_downloads)
+        responses = record_api(
+            ApiClient(app, manifest["token"]), API_TREE | {f"/letters/{manifest['reference']}": {}}
+        )
+        (snapshot / "api.json").write_text(json.dumps(responses, ensure_ascii=False), "utf-8")
+
+        target.mkdir(parents=True)
+        backup, passphrase = target / "backup.rensho", target / "passphrase.txt"
+        passphrase.write_text(f"{BACKUP_PASSPHRASE}\n", "utf-8")
+        self.close_database()
+        for delivered in (snapshot / "data" / "outbox").glob("*.eml"):
+            delivered.unlink()
+        shutil.rmtree(snapshot / "data" / "template-cache", ignore_errors=True)  # It contains local paths.
+        with tarfile.open(target / "snapshot.tar.xz", "w:xz") as archive:
+            archive.add(snapshot, arcname=".", filter=strip_owner)
+        # After the snapshot, because the database records the backup's absolute path.
+        run_command(app, "backup", str(backup), "--keys", str(passphrase), status=backup_status)
+        self.close_database()
+        manifest["created_at"] = datetime.now(UTC).isoformat()
+        (target / "manifest.json").write_text(
+            json.dumps(manifest, ensure_ascii=False, indent=1) + "\n", "utf-8"
+        )
