@@ -1,20 +1,17 @@
 """Block network access in tests: only loopback addresses and Unix sockets are allowed.
 
-An audit hook (PEP 578) sees every connection and DNS lookup made by Python code. A test that tries one fails,
-even if the code under test swallows the error. Subprocesses
-are not covered.
+A test that tries to connect to another machine or to look up its name fails, even if the code under test
+swallows the error. Subprocesses are not covered. An audit hook would slow every call of `id`.
 """
 
 import ipaddress
 import socket
-import sys
 from collections.abc import Iterator
 from typing import Any
 
 import pytest
 
 TRIED: list[str] = []
-_EVENTS = {"socket.connect": 1, "socket.sendto": 1, "socket.getaddrinfo": 0, "socket.gethostbyname": 0}
 _watching = False
 
 
@@ -41,15 +38,19 @@ def is_local(address: Any) -> bool:
         return False
 
 
-def _hook(event: str, arguments: tuple[Any, ...]) -> None:
-    index = _EVENTS.get(event)
-    if index is None or not _watching or is_local(arguments[index]):
-        return
-    # An IP literal needs no DNS lookup, and connecting to it raises a separate event.
-    if event == "socket.getaddrinfo" and _is_ip_literal(arguments[0]):
-        return
-    TRIED.append(f"{event} {arguments[index]!r}")
-    raise NetworkReached(TRIED[-1])
+def _guard(owner: Any, name: str, index: int) -> None:
+    """Make a function reject a remote address, which is its argument at *index*."""
+    original = getattr(owner, name)
+
+    def guarded(*arguments: Any, **options: Any) -> Any:
+        address = options["host"] if "host" in options else arguments[index]
+        # An IP literal needs no DNS lookup, and connecting to it is checked separately.
+        if _watching and not is_local(address) and not (name == "getaddrinfo" and _is_ip_literal(address)):
+            TRIED.append(f"{name} {address!r}")
+            raise NetworkReached(TRIED[-1])
+        return original(*arguments, **options)
+
+    setattr(owner, name, guarded)
 
 
 def _is_ip_literal(host: Any) -> bool:
@@ -60,7 +61,10 @@ def _is_ip_literal(host: Any) -> bool:
     return True
 
 
-sys.addaudithook(_hook)
+for _name in ("connect", "connect_ex", "sendto"):
+    _guard(socket.socket, _name, -1)
+for _name in ("getaddrinfo", "gethostbyname", "gethostbyname_ex"):
+    _guard(socket, _name, 0)
 
 
 @pytest.fixture(autouse=True)

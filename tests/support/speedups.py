@@ -8,12 +8,14 @@ import os
 import shutil
 import sqlite3
 import threading
+from collections import deque
 from collections.abc import Iterator
 from contextlib import closing, suppress
 from dataclasses import replace
 from datetime import datetime
 from functools import cache, lru_cache, partial, wraps
 from hashlib import sha256
+from importlib import metadata
 from itertools import cycle
 from pathlib import Path
 from types import CodeType
@@ -30,6 +32,7 @@ from flask_babel import Domain
 from jinja2.bccache import Bucket, FileSystemBytecodeCache
 from sqlalchemy.util import LRUCache
 from werkzeug.routing import Rule
+from werkzeug.routing.matcher import StateMachineMatcher
 from whitenoise import WhiteNoise
 
 from portal import db
@@ -38,6 +41,8 @@ from portal.core.ids import new_id
 from portal.db import migrations
 from portal.drafting.readiness import context as readiness_context
 from portal.drafting.readiness import signatory_checks
+from portal.drafting.readiness.checks import run_readiness_checks
+from portal.drafting.readiness.context import CheckResult, ReadinessInput
 from portal.identity.people import passwords
 from portal.letters.seal import signer
 from portal.letters.seal.signer import Sealer
@@ -101,8 +106,27 @@ def cached_templates(run_folder: Path) -> Iterator[None]:
 
 @pytest.fixture(scope="session", autouse=True)
 def cached_routes() -> Iterator[None]:
-    """Compile each URL rule once; this is most of the cost of creating an application."""
+    """Compile each URL rule and each set of rules once, which is most of the cost of an application."""
     compile_rule, compiled = Rule.compile, {}
+    matchers: dict[tuple, StateMachineMatcher] = {}
+
+    class SharedMatcher(list):
+        """Collects an application's rules. Werkzeug calls `update` before it matches a new one."""
+
+        add = list.append
+
+        def __init__(self, merge_slashes: bool) -> None:
+            self.merge_slashes = merge_slashes
+
+        def update(self) -> None:
+            key = tuple((rule.rule, rule.endpoint, frozenset(rule.methods or ())) for rule in self)
+            if key not in matchers:
+                matcher = StateMachineMatcher(self.merge_slashes)
+                for rule in self:
+                    matcher.add(rule)
+                matcher.update()
+                matchers[key] = matcher
+            self.match = matchers[key].match
 
     def compile_or_copy(rule: Rule) -> None:
         key = rule.rule, repr(rule.defaults)
@@ -114,6 +138,7 @@ def cached_routes() -> Iterator[None]:
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Rule, "compile", compile_or_copy)
+        patch.setattr("werkzeug.routing.map.StateMachineMatcher", SharedMatcher)
         yield
 
 
@@ -205,6 +230,7 @@ def cached_bundles_and_catalogues() -> Iterator[None]:
         return catalogues if domain.translation_directories == [str(TRANSLATIONS)] else domain.cache
 
     with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("portal.web.jinja.cache.version", cache(metadata.version))
         patch.setattr(assets, "bundle_css", cache(assets.bundle_css))
         patch.setattr(assets, "bundle_js", cache(assets.bundle_js))
         patch.setattr(Domain, "get_translations_cache", get_catalogues)
@@ -244,7 +270,16 @@ def cached_text_analysis() -> Iterator[None]:
     def iter_cached_hits(texts: tuple[str, ...], keys: list[str]) -> Iterator[tuple[str, list]]:
         return iter(list_hits(texts, tuple(keys))) if len(keys) <= 100 else iter_hits(texts, keys)
 
+    def check_readiness(given: ReadinessInput) -> tuple[CheckResult, ...]:
+        for earlier, results in list(checked):
+            if earlier == given:
+                return results
+        checked.appendleft((given, results := run_readiness_checks(given)))
+        return results
+
+    checked: deque[tuple[ReadinessInput, tuple[CheckResult, ...]]] = deque(maxlen=16)
     with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("portal.drafting.readiness.checks.run_readiness_checks", check_readiness)
         patch.setattr(mentions, "_iter_hits", iter_cached_hits)
         patch.setattr(readiness_context, "extract_quantities", cache(readiness_context.extract_quantities))
         patch.setattr(

@@ -1,7 +1,7 @@
 """Replace a function of the portal for one test."""
 
 import sys
-from functools import wraps
+from functools import lru_cache, wraps
 
 _REPLACEMENTS = {}
 
@@ -18,7 +18,13 @@ def replace_function(monkeypatch, function, replacement, *, outside=()):
         return _REPLACEMENTS.get(function, function)(*args, **kwargs)
 
     monkeypatch.setitem(_REPLACEMENTS, function, replacement)
-    for name, module in list(sys.modules.items()):
-        is_kept = name.startswith(outside) and name != function.__module__
-        if name.startswith("portal.") and not is_kept and vars(module).get(function.__name__) is function:
+    for name, module in _list_portal_modules(len(sys.modules)):
+        if vars(module).get(function.__name__) is function and (
+            name == function.__module__ or not name.startswith(outside)
+        ):
             monkeypatch.setattr(module, function.__name__, wrapper)
+
+
+@lru_cache(1)
+def _list_portal_modules(_module_count):
+    return [(name, module) for name, module in list(sys.modules.items()) if name.startswith("portal.")]
