@@ -26,6 +26,7 @@ pytest_plugins = [
     "tests.support.notifications.relay",
     "tests.support.ops.recovery",
     "tests.support.ops.settings_pages",
+    "tests.support.pdf_speedups",
     "tests.support.scenario",
     "tests.support.scenarios.http_journey",
     "tests.support.scenarios.link_signer",

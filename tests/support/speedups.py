@@ -5,27 +5,19 @@ Outside the soak, most browser tests get these from ``running_portal(fast=True)`
 
 import gc
 import os
-import shutil
 import sqlite3
 import threading
 from collections import deque
 from collections.abc import Iterator
 from contextlib import closing, suppress
-from dataclasses import replace
-from datetime import datetime
-from functools import cache, lru_cache, partial, wraps
-from hashlib import sha256
+from functools import cache, lru_cache, wraps
 from importlib import metadata
-from itertools import cycle
 from pathlib import Path
 from types import CodeType
 from typing import Final
 
 import pytest
 import sqlalchemy as sa
-from cryptography.hazmat.primitives import serialization
-from cryptography.hazmat.primitives.asymmetric import rsa
-from cryptography.hazmat.primitives.serialization import pkcs12
 from flask import Flask
 from flask.templating import Environment
 from flask_babel import Domain
@@ -44,14 +36,10 @@ from portal.drafting.readiness import signatory_checks
 from portal.drafting.readiness.checks import run_readiness_checks
 from portal.drafting.readiness.context import CheckResult, ReadinessInput
 from portal.identity.people import passwords
-from portal.letters.seal import signer
-from portal.letters.seal.signer import Sealer
 from portal.lib import mentions
-from portal.lib.pdf.text import font_files
 from portal.web import assets
 from tests.support.fast_server import CHEAP_HASHER, MIGRATED_DATABASE
 from tests.support.tiers import SOAK
-from tests.support.verification import verify_bytes
 
 
 class _SharedBytecodeCache(FileSystemBytecodeCache):
@@ -143,57 +131,6 @@ def cached_routes() -> Iterator[None]:
 
 
 @pytest.fixture(scope="session", autouse=True)
-def cached_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """Decrypt each seal's key only once per run, since key derivation is deliberately slow.
-
-    All portals share a pool of four keys and four seals: generating one takes longer than most tests.
-    """
-    sealers: dict[tuple[bytes, str], Sealer] = {}
-    serialize, lock = pkcs12.serialize_key_and_certificates, threading.Lock()
-    generate_key = rsa.generate_private_key
-    keys = cycle(cache(lambda n: generate_key(65537, 3072)) for n in range(4))
-
-    def key_from_pool(exponent: int, size: int) -> rsa.RSAPrivateKey:
-        return next(keys)(0) if size == 3072 else generate_key(exponent, size)
-
-    def load(p12: Path, passphrase: str) -> Sealer:
-        key = p12.read_bytes(), passphrase
-        if key not in sealers:
-            sealers[key] = signer.load_sealer(p12, passphrase)
-        # The cached one's folder may be gone.
-        return replace(sealers[key], look=partial(signer._require_key_file, p12))
-
-    def serialize_and_remember(name, key, certificate, issuers, encryption) -> bytes:
-        """Spare a new installation the validation of its pooled key, which takes 0.2 s."""
-        data = serialize(name, key, certificate, issuers, encryption)
-        chain = [pkcs12.PKCS12Certificate(issuer, None) for issuer in issuers]
-        bundle = pkcs12.PKCS12KeyAndCertificates(key, pkcs12.PKCS12Certificate(certificate, name), chain)
-        sealers[data, encryption.password.decode()] = signer._build_sealer(bundle)
-        return data
-
-    def copy_self_signed_seal(folder: Path, name: str, *, passphrase: str, at: datetime) -> Path:
-        if not (folder / "seal.p12").exists():
-            cached_folder = seals / f"{next(pool_indexes)}-{sha256((name + passphrase).encode()).hexdigest()}"
-            with lock, pytest.MonkeyPatch.context() as patch:
-                patch.setattr(pkcs12, "serialize_key_and_certificates", serialize_and_remember)
-                signer.make_self_made_ca(cached_folder, name, passphrase=passphrase, at=at)
-            for file in cached_folder.iterdir():
-                shutil.copy(file, folder)
-        return folder / "seal.p12"
-
-    seals, pool_indexes = tmp_path_factory.mktemp("seals"), cycle(range(4))
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("portal.letters.installation.make_self_made_ca", copy_self_signed_seal)
-        # pyHanko reloads and validates the key for each signature, which takes 0.2 s.
-        load_key = cache(serialization.load_der_private_key)
-        patch.setattr("pyhanko.sign.signers.pdf_cms.serialization.load_der_private_key", load_key)
-        patch.setattr("portal.letters.installation.load_sealer", load)
-        patch.setattr(pkcs12, "load_pkcs12", cache(pkcs12.load_pkcs12))
-        patch.setattr(rsa, "generate_private_key", key_from_pool)
-        yield
-
-
-@pytest.fixture(scope="session", autouse=True)
 def compiled_statements() -> Iterator[None]:
     """Share SQLAlchemy's compiled statement cache between all test databases of the same dialect."""
     original_init, by_dialect = db.Database.__init__, {}
@@ -210,14 +147,6 @@ def compiled_statements() -> Iterator[None]:
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(db.Database, "__init__", init_with_shared_cache)
-        yield
-
-
-@pytest.fixture(scope="session", autouse=True)
-def cached_font_files() -> Iterator[None]:
-    """Decompress each font once. The portal releases large fonts after every request, to save memory."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(font_files, "_read_font_file", cache(font_files._read_font_file))
         yield
 
 
@@ -337,15 +266,3 @@ def cached_migrations(run_folder: Path) -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(migrations, "_attempt_migration", migrate_or_copy)
         yield
-
-
-def verify_without_sandbox(path: Path, **options):
-    limits = {"seconds", "megabytes", "wait_seconds", "sandbox"}
-    return verify_bytes(path.read_bytes(), **{k: v for k, v in options.items() if k not in limits})
-
-
-@pytest.fixture
-def verify_in_process(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Verify letters without the sandbox, whose subprocess takes over a second to start."""
-    monkeypatch.setattr("portal.letters.verification.service.verify_in_subprocess", verify_without_sandbox)
-    monkeypatch.setattr("portal.rehearsal.schema.has_spare_core", lambda: False)

@@ -22,6 +22,8 @@ from tests.support.issuing import issued
 from tests.support.letters.seal_examples import make_sealed_letter
 from tests.support.verification import register_of, verify, verify_in_sandbox
 
+pytestmark = pytest.mark.usefixtures("real_sandbox")
+
 KILLED = subprocess.CalledProcessError(-9, "sandbox")
 
 

@@ -465,6 +465,7 @@ def test_missing_proof_key_or_certificate_gives_an_unknown_verdict(given, missin
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("real_sandbox")
 def test_letter_with_the_real_layout_verifies_in_process_and_in_the_sandbox(tmp_path, monkeypatch):
     """Also covers a different zlib compression and the sandbox's resource limits."""
     from portal.letters.pdf.letter import render_letter_pdf
@@ -553,6 +554,7 @@ def test_sandbox_returns_the_same_verdict_as_in_process_verification(tmp_path):
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("real_sandbox")
 def test_sandbox_environment_has_no_portal_secrets(tmp_path, monkeypatch):
     for name in ("RENSHO_SECRET_KEY", "DATABASE_URL"):
         monkeypatch.setenv(name, "hush")
@@ -566,6 +568,7 @@ def test_sandbox_environment_has_no_portal_secrets(tmp_path, monkeypatch):
 
 @pytest.mark.variation
 @pytest.mark.asvs("15.2.2", "16.5.3")
+@pytest.mark.usefixtures("real_sandbox")
 def test_sandbox_out_of_memory_or_time_is_reported_as_not_checked(tmp_path):
     data, _, _, proof = make_sealed_letter()
     (tmp_path / "letter.pdf").write_bytes(data)
@@ -597,6 +600,7 @@ def make_bomb():
 
 @pytest.mark.integration
 @pytest.mark.asvs("5.2.1", "15.2.2")
+@pytest.mark.usefixtures("real_sandbox")
 def test_decompression_bomb_is_not_reported_as_genuine(tmp_path):
     (tmp_path / "bomb.pdf").write_bytes(make_bomb())
     verdict = verify_in_sandbox(tmp_path / "bomb.pdf", make_sealed_letter()[3], seconds=10, megabytes=400)

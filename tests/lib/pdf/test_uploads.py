@@ -303,6 +303,7 @@ def test_unusable_file_is_rejected(build, message):
     ("limit", "message"),
     [("_MAX_CHARACTERS", "too much text"), ("_CPU_SECONDS", "too complex"), ("_TIMEOUT", "busy.*Try again")],
 )
+@pytest.mark.usefixtures("real_sandbox")
 def test_file_over_a_processing_limit_is_rejected(monkeypatch, limit, message):
     monkeypatch.setattr(service, limit, 0)
 

@@ -103,6 +103,7 @@ def test_receipt_printed_before_its_script_had_a_font_still_verifies(proof, rece
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("cached_receipts")
 def test_tampered_receipt_pdf_fails_verification(proof, receipt_key):
     pdf = render_receipt_pdf(proof, "ja")
     embedded = json.loads(SealedPdf(pdf).embedded_files()[PROOF_ATTACHMENT_NAME])
@@ -121,6 +122,7 @@ def test_tampered_receipt_pdf_fails_verification(proof, receipt_key):
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("cached_receipts")
 def test_verify_receipt_command_accepts_pdf_and_rejects_tampered_pdf(proof, receipt_key, tmp_path):
     app = Flask("portal")
     app.extensions["rensho-installation"] = SimpleNamespace(log_key=receipt_key)

@@ -33,7 +33,7 @@ from tests.support.audit import inventory, readers
 from tests.support.audit.accountless import check_accountless_emails
 from tests.support.audit.contents import Email, extract_text, normalize_text, read_emails
 from tests.support.audit.wishes import PUBLIC, REACH, RECIPIENT, Wishes
-from tests.support.speedups import verify_without_sandbox
+from tests.support.pdf_speedups import verify_without_sandbox
 from tests.support.tiers import SOAK
 
 _FULL = SOAK or os.environ.get("RENSHO_AUDIT") == "full"
