@@ -2,8 +2,8 @@
 
 import json
 import shutil
-import tarfile
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -21,8 +21,6 @@ from tests.support.client import ApiClient, find_in_outbox
 from tests.support.db_snapshots import restore_snapshot, save_snapshot
 from tests.upgrade.steps import BASELINES, run_command
 
-_MIGRATED_DATABASES: dict[Path, str] = {}
-
 
 @dataclass(frozen=True)
 class Baseline:
@@ -33,15 +31,14 @@ class Baseline:
     manifest: dict[str, Any]
 
 
-@pytest.fixture(scope="session", params=[path.name for path in BASELINES])
-def baseline(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Baseline:
-    folder, snapshot = (
-        Path(__file__).parent / "baselines" / request.param,
-        tmp_path_factory.mktemp("baseline"),
-    )
-    with tarfile.open(folder / "snapshot.tar.xz") as archive:
-        archive.extraction_filter = tarfile.data_filter
-        archive.extractall(snapshot)
+@pytest.fixture(params=[path.name for path in BASELINES])
+def baseline(request: pytest.FixtureRequest, run_folder: Path) -> Baseline:
+    folder, snapshot = Path(__file__).parent / "baselines" / request.param, run_folder / request.param
+    if not snapshot.exists():
+        unfinished = run_folder / new_id()
+        shutil.unpack_archive(folder / "snapshot.tar.xz", unfinished, filter="data")
+        with suppress(OSError):  # Another worker was faster.
+            unfinished.rename(snapshot)
     return Baseline(folder, snapshot, json.loads((folder / "manifest.json").read_text("utf-8")))
 
 
@@ -74,11 +71,12 @@ def upgraded_app(baseline: Baseline, open_app: Callable[..., Flask], tmp_path: P
     """
     shutil.copytree(baseline.snapshot / "data", tmp_path / "data")
     app = open_app()
-    if migrated := _MIGRATED_DATABASES.get(baseline.folder):
-        restore_snapshot(db.get_database(), migrated)
+    migrated = baseline.snapshot.with_suffix(".db")
+    if migrated.exists():
+        restore_snapshot(db.get_database(), str(migrated))
     run_command(app, "init")
-    if not migrated:
-        _MIGRATED_DATABASES[baseline.folder] = save_snapshot(db.get_database())
+    if not migrated.exists():
+        shutil.move(save_snapshot(db.get_database()), tmp_path / "migrated.db").replace(migrated)
     return app
 
 

@@ -94,16 +94,15 @@ def test_baseline_is_small_and_has_no_local_paths(baseline):
         assert fragment not in snapshot + backup
 
 
-@pytest.mark.usefixtures("garbled_wording")
-@pytest.mark.parametrize("language", ["en", "ja"])
+@pytest.mark.usefixtures("garbled_wording", "cached_receipts")
 @pytest.mark.parametrize(
     ("baseline", "kind"),
     [(release, kind) for release, kinds in RECEIPT_KINDS.items() for kind in kinds],
     indirect=["baseline"],
-    scope="session",
 )
-def test_stored_receipt_verifies_after_translations_change(baseline, kind, language):
-    assert verify_receipt_pdf(*read_receipt(baseline, f"{kind}.{language}.pdf")).is_valid
+def test_stored_receipt_verifies_after_translations_change(baseline, kind):
+    for name in (f"{kind}.en.pdf", f"{kind}.ja.pdf"):
+        assert verify_receipt_pdf(*read_receipt(baseline, name)).is_valid, name
 
 
 @pytest.mark.integration
