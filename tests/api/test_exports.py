@@ -25,7 +25,8 @@ from portal.signoffs.rounds import closing
 from portal.signoffs.rounds.queries import get_round_row
 from tests.api import scenario as api_scenario
 from tests.application import demo_after_issue
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 from tests.support.rows import insert
 from tests.support.sessions import client_for
 

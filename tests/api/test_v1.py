@@ -10,7 +10,8 @@ from portal.api.auth import tokens
 from portal.core.digest import digest_bytes
 from portal.members.models import Association
 from portal.web.installation import SETTINGS_KEY
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.correspondence.rows import (
     PROJECTION,
     SEALED,

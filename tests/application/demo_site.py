@@ -11,7 +11,7 @@ from portal.db import Base
 from portal.notifications import mailer
 from tests.support.crawl import CrawlResult
 from tests.support.html_checks import ValidatingClient
-from tests.support.sessions import start_test_session
+from tests.support.sessions import client_for
 
 
 @dataclass(frozen=True)
@@ -37,13 +37,7 @@ class Persona:
 
 def sign_in(app: Flask, persona: Persona) -> ValidatingClient:
     """Return a test client signed in as *persona*."""
-    client: ValidatingClient = app.test_client()
-    if persona.person_id is not None:
-        session = start_test_session(persona.person_id, persona.seat_id)
-        with client.session_transaction() as cookie:
-            cookie["_user_id"] = session.token
-            cookie["_fresh"] = True
-    return client
+    return client_for(app, persona.person_id, persona.seat_id) if persona.person_id else app.test_client()
 
 
 COLUMNS_CHANGED_BY_GET = {"session": {"last_seen_at"}}

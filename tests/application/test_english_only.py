@@ -10,7 +10,7 @@ import lxml.html
 import pytest
 
 from portal.identity.mfa import totp
-from tests.signoffs.views.browsing import Page
+from tests.signoffs.views.browsing import Tab
 from tests.support.audit.contents import extract_text, read_emails
 from tests.support.crawl import crawl
 from tests.walk.installation import open_installation
@@ -33,7 +33,7 @@ LETTER = "**Re: Harbour fees**\n\nDear Commissioner,\n\nPlease defer the new fee
 def open_page(installation, url):
     client = installation.app.test_client()
     client.environ_base["HTTP_ACCEPT_LANGUAGE"] = "en"
-    return Page(client, client.get(urlsplit(url).path, follow_redirects=True))
+    return Tab(client, client.get(urlsplit(url).path, follow_redirects=True))
 
 
 def set_up(installation):

@@ -4,12 +4,12 @@ Run ``python -m tests.application.third_language FOLDER`` with the copy as the w
 """
 
 import json
-import re
 import sys
 from datetime import UTC, datetime
 from pathlib import Path
 
-from tests.support.sessions import start_test_session
+from tests.support.client import read_token
+from tests.support.sessions import client_for
 
 
 def main(folder: Path) -> None:
@@ -38,18 +38,14 @@ def main(folder: Path) -> None:
         language="ar",
         password="four ginkgo leaves on my desk",
     )
-    token = start_test_session(person.id).token
     client = app.test_client()
     pages = {}
     for tag in LANGUAGES:
         html = client.get("/verify", headers={"Accept-Language": tag}).get_data(as_text=True)
         pages[tag] = html
-    with client.session_transaction() as cookie:
-        cookie["_user_id"], cookie["_fresh"] = token, True
+    client = client_for(app, person.id)
     account = client.get("/account").get_data(as_text=True)
-    csrf_token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', account)
-    assert csrf_token is not None
-    client.post("/language", data={"csrf_token": csrf_token.group(1), "language": "pt-BR"})
+    client.post("/language", data={"csrf_token": read_token(account), "language": "pt-BR"})
     values = {
         "member": {"en": "M"},
         "reader": "R",

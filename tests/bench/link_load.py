@@ -27,12 +27,12 @@ from portal.sending import service as sending
 from portal.sending.drafts import create_letter
 from portal.sending.signers import Signer
 from portal.signoffs.rounds.closing import close_round_if_due
-from tests.faults.clients import Browser
+from tests.faults.clients import SocketClient
 from tests.faults.coalition import Coalition, acting, build_coalition, open_node_app
 from tests.faults.signing import use_standard_assurance
 from tests.faults.workload import AcknowledgedWork, SimulatedUsers, audit_work, mail_server
 from tests.support.arguments import sending_arguments
-from tests.support.html_checks import hidden_fields
+from tests.support.client import hidden_fields
 
 LETTER = "# Harbour fees\n\nDear Minister,\n\nPlease keep the fees as they are.\n\nYours sincerely,"
 NODES = ("web1", "web2", "worker1")
@@ -86,7 +86,7 @@ def _send_letter(coalition: Coalition, companies: int) -> dict[str, str]:
 
 def _sign(url: str, trust: ssl.SSLContext | None, inbox: Inbox, number: int) -> tuple[str, str]:
     """Go from the link to the receipt in a new browser. Return the form's key and the sign-off's ID."""
-    browser = Browser(url, trust, "", seconds=TIMEOUT, address=SimulatedUsers.source_address(number))
+    browser = SocketClient(url, trust, seconds=TIMEOUT, address=SimulatedUsers.source_address(number))
     link, codes, key = inbox.links[_get_address(number)], inbox.codes[_get_address(number)], new_id()
     answer = read_defaults(browser.get(link).text) | {"title": "Counsel", "task": "", "key": key}
     inbox.pressed_at[_get_address(number)] = time.monotonic()

@@ -25,6 +25,7 @@ from portal.api.rest.scopes import Scope
 from portal.core.assurance import Assurance
 from portal.members.people.colleagues import list_colleagues
 from tests.faults.coalition import SeatedUser, acting, build_coalition, open_portal
+from tests.support.client import require_status, submit
 from tests.support.sessions import client_for
 
 
@@ -42,14 +43,7 @@ def _make_sheet(count: int) -> bytes:
 
 
 def _preview(client, sheet: bytes):
-    token = lxml.html.fromstring(client.get("/members/import").text).xpath("//*[@name='csrf_token']/@value")[
-        0
-    ]
-    response = client.post(
-        "/members/import", data={"csrf_token": token, "file": (io.BytesIO(sheet), "m.csv")}
-    )
-    assert response.status_code == 200
-    return response
+    return require_status(submit(client, "/members/import", file=(io.BytesIO(sheet), "m.csv")), 200)
 
 
 @contextmanager

@@ -29,7 +29,7 @@ from portal.letters.verification import service as verification
 from portal.letters.verification.signature import PinnedCertificate, find_signatures, verify_signature
 from tests.bench.letters import ROOT, example, pages_in
 from tests.bench.measurement import Attempts, Row, time_interleaved
-from tests.support.app import submit
+from tests.support.client import submit
 from tests.support.letters.hostile_files import MEASURE, deep
 from tests.support.letters.seal_examples import render_stub_pdf
 from tests.support.rows import insert

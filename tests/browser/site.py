@@ -21,7 +21,7 @@ from portal.rehearsal import demo
 from tests.application.demo_after_issue import finish_demo_campaign
 from tests.audit.witness import FakeWitness
 from tests.support.servers import free_port, running_portal
-from tests.support.sessions import start_test_session
+from tests.support.sessions import encode_cookie, start_test_session
 
 STATES = ("in the vote", "after the letter")
 SECRET = "s" * 40
@@ -30,7 +30,7 @@ MEMBERS = ("naoko@takahashi-eizo.example", "shota@ginga-doga.example", "taku@hos
 
 
 @dataclass(frozen=True)
-class Visitor:
+class SiteVisitor:
     """A visitor of the portal: anonymous, or a user with a seat."""
 
     name: str
@@ -48,10 +48,12 @@ class Site:
     folder: Path
     app: Flask
     database: db.Database
-    visitors: Mapping[str, Visitor]
+    visitors: Mapping[str, SiteVisitor]
     pid: int
 
-    def context(self, browser: Browser, visitor: Visitor, language: str, **more: object) -> BrowserContext:
+    def context(
+        self, browser: Browser, visitor: SiteVisitor, language: str, **more: object
+    ) -> BrowserContext:
         """Return a browser context signed in as *visitor*, in *language*."""
         context = browser.new_context(
             locale=language, viewport={"width": 1280, "height": 900}, reduced_motion="reduce", **more
@@ -63,14 +65,13 @@ class Site:
             )
         return context
 
-    def cookie(self, visitor: Visitor, language: str) -> str:
+    def cookie(self, visitor: SiteVisitor, language: str) -> str:
         """Open a session for *visitor* in *language* and return the value of its cookie."""
         db.set_database(self.database)  # Another site may have been opened and closed since.
         with sqlite3.connect(self.folder / "rensho.db", timeout=10) as database:
             database.execute("UPDATE person SET language = ? WHERE id = ?", (language, visitor.person_id))
         session = start_test_session(visitor.person_id, visitor.seat_id)
-        signer = self.app.session_interface.get_signing_serializer(self.app)  # type: ignore[attr-defined]
-        return str(signer.dumps({"_user_id": session.token, "_fresh": True, "language": language}))
+        return encode_cookie(self.app, session.token, language=language)
 
     def path(self, pattern: str) -> str:
         """Replace ``*`` in *pattern* with the newest ID of its kind: a round's for ``/rounds/*``."""
@@ -151,13 +152,13 @@ WHERE seat.ended_at IS NULL ORDER BY seat.id
 """
 
 
-def _visitors(folder: Path) -> dict[str, Visitor]:
+def _visitors(folder: Path) -> dict[str, SiteVisitor]:
     """Return the visitors by name: anonymous, all staff users and the users in `MEMBERS`."""
-    visitors = {"anonymous": Visitor("anonymous")}
+    visitors = {"anonymous": SiteVisitor("anonymous")}
     with sqlite3.connect(folder / "rensho.db", timeout=10) as database:
         for seat_id, person_id, email, member_id in database.execute(_SEATS):
             if member_id is None or email in MEMBERS:
                 name = email.split("@")[0]
-                visitors[name] = Visitor(name, person_id, seat_id, member_id is not None)
+                visitors[name] = SiteVisitor(name, person_id, seat_id, member_id is not None)
     assert len(visitors) >= 6, f"the demo has fewer users than expected: {sorted(visitors)}"
     return visitors

@@ -23,7 +23,7 @@ from werkzeug.exceptions import HTTPException
 
 from tests.browser import pages
 from tests.browser.pages import Violation
-from tests.browser.site import Site, Visitor
+from tests.browser.site import Site, SiteVisitor
 from tests.support.crawl import MAX_SIMILAR_PAGES, SimilarUrlFilter, list_parameterless_urls
 from tests.support.tiers import SOAK
 
@@ -255,7 +255,7 @@ class Walker:
 
     site: Site
     seen: WalkResult
-    visitor: Visitor
+    visitor: SiteVisitor
     language: str
     page: Page
     axe: str | None
@@ -363,7 +363,7 @@ class Walker:
 
 @contextmanager
 def open_walker(
-    browser: Browser, site: Site, seen: WalkResult, visitor: Visitor, language: str, axe: str | None
+    browser: Browser, site: Site, seen: WalkResult, visitor: SiteVisitor, language: str, axe: str | None
 ) -> Iterator[Walker]:
     """Yield a `Walker` whose browser cache is disabled, so that every load is a first visit."""
     context = site.context(browser, visitor, language)

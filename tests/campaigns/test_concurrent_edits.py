@@ -7,8 +7,9 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.forms import format_addressee
+from tests.support.client import Page
 from tests.support.scenario import build_scenario
-from tests.support.scenarios.shared_draft import SharedDraft, read_form
+from tests.support.scenarios.shared_draft import SharedDraft
 
 
 class Tabs:
@@ -23,7 +24,7 @@ class Tabs:
         return self.draft.staff.get(self.urls[name])
 
     def save(self, page, **fields):
-        values = read_form(page, "Save")[1]
+        values = Page(page).read_button("Save").values
         if "text_en" in values:  # A browser drops the first line break of a text area.
             values["text_en"] = values["text_en"].lstrip()
         values |= fields

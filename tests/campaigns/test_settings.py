@@ -13,8 +13,9 @@ from portal.core.errors import Conflict, ValidationError
 from portal.signoffs.rounds.closing import cancel_round
 from portal.works.lists.service import open_list_for_editing
 from tests.campaigns.own_letter import start_own_letter
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
 from tests.support.campaigns import create_actors
+from tests.support.client import submit
 from tests.support.scenario import build_scenario
 from tests.support.scenarios.voting_site import check_before_sending
 

@@ -2,8 +2,9 @@
 
 import pytest
 
-from tests.support.app import client_of, client_with_new_seat, submit
+from tests.support.app import client_of, client_with_new_seat
 from tests.support.campaigns import create_actors
+from tests.support.client import submit
 from tests.support.factories import create_association
 from tests.support.html_checks import page, text_of
 

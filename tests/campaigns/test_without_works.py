@@ -24,7 +24,8 @@ from portal.signoffs.rounds.closing import close_round
 from portal.worker import make_worker
 from tests.campaigns.own_letter import ADDRESSEE, start_own_letter
 from tests.support import crawl
-from tests.support.app import client_of, create_test_app, submit
+from tests.support.app import client_of, create_test_app
+from tests.support.client import submit
 from tests.support.html_checks import page, text_of
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.scenario import CONSENTS, build_scenario

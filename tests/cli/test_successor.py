@@ -52,10 +52,10 @@ def test_successor_replaces_the_only_administrator_without_any_email_being_sent(
         assert (result.exit_code, "rensho person invite-admin" in result.output) == (1, True)
     assert SUCCESSOR in leavers_browser.get("/association").text
 
-    successor = User(app, SUCCESSOR).open_page(link).accept_invitation()
+    successor = User(app, SUCCESSOR).open(link).accept_invitation()
     assert run(app, "person", "disable", LEAVER).exit_code == 0
 
-    successor.open_page("/settings/email")
+    successor.open("/settings/email")
     assert (successor.path, successor.response.status_code) == ("/settings/email", 200)
     assert leavers_browser.get("/association").status_code != 200
     assert not list_rows("message", state="sent")
@@ -74,7 +74,7 @@ def test_existing_user_keeps_their_roles_on_becoming_administrator(app, leaver):
     seat = add_staff(SUCCESSOR, Role.counsel)
     successor = User(app, SUCCESSOR)
     successor.client = client_for(app, seat.person_id, seat.id)
-    successor.open_page(invite(app)).submit_form(answer="accept")
+    successor.open(invite(app)).submit(answer="accept")
     assert db.fetch(load_seat, seat.id).roles == {Role.counsel, Role.administrator, Role.case_manager}
 
 

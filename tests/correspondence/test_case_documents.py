@@ -47,11 +47,11 @@ from portal.worker import make_worker
 from tests.support.actors import make_actor
 from tests.support.app import client_of
 from tests.support.arguments import make_offline_entry
-from tests.support.correspondence.buttons import press as press_button
 from tests.support.disclosure import Campaign
 from tests.support.factories import make_person
 from tests.support.members.authority import make_basis
 from tests.support.scenario import AT
+from tests.support.signing import click
 
 pytestmark = pytest.mark.integration
 
@@ -324,7 +324,7 @@ def test_name_removed_since_a_demand_cited_it_is_omitted_unless_staff_keep_it(ap
         assert "Company 0" not in read_draft(issued, purpose=purpose)
     staff = client_of(app, scenario.staff)
     draft = staff.get(f"/issues/{issued.letter.id}/prepared/regulator")
-    press_button(staff, press_button(staff, draft, "Check omitted passages"), "Keep and continue")
+    click(staff, click(staff, draft, "Check omitted passages"), "Keep and continue")
     assert "Write to Company 0" in read_draft(issued, purpose="regulator")
 
 

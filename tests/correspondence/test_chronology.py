@@ -17,7 +17,8 @@ from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import ManualDelivery
 from portal.correspondence.inquiries import raise_inquiry
 from portal.correspondence.models import DeliveryChannel
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.correspondence.rows import AT, PROJECTION, create_correspondence_fixture
 from tests.support.rows import insert
 

@@ -33,7 +33,8 @@ from tests.support.letters.issued import SILENT, issue_letter
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS
-from tests.support.signoffs.requests import client_with, start_code_session
+from tests.support.sessions import client_with
+from tests.support.signoffs.requests import start_code_session
 from tests.support.verification import verify_bytes
 
 

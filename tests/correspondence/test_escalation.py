@@ -19,7 +19,8 @@ from portal.correspondence.dto import Attachment
 from portal.correspondence.escalation import case_file, documents, mandates
 from portal.correspondence.escalation import service as escalation
 from portal.correspondence.escalation.suggestions import suggest_escalation_steps
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 from tests.support.correspondence.rows import unpacked
 from tests.support.scenario import AT
 

@@ -16,10 +16,10 @@ from portal.correspondence.models import DeliveryChannel
 from portal.correspondence.text_review import list_texts_to_check
 from tests.api.scenario import create_api_client
 from tests.support.app import client_of
-from tests.support.correspondence.buttons import press
 from tests.support.correspondence.rows import AT as SCENARIO_AT
 from tests.support.correspondence.rows import share_file
 from tests.support.scenario import AT
+from tests.support.signing import click
 
 SLIP, PROOF = (Attachment(f"{name}.pdf", digest_bytes(name.encode())) for name in ("slip", "proof"))
 SECRET = b"We know that Company 1, Inc. signed."
@@ -38,7 +38,7 @@ class Replies:
         fields |= {f"demand_{one.number}": "refused" for one in self.issued.run(service.list_issue_demands)}
         fields |= {"file": (io.BytesIO(data), name)} if data else {}
         at = f"{AT + timedelta(days=1):%Y-%m-%dT%H:%M}"
-        return press(
+        return click(
             self.staff, page, "Record response", received_at=at, from_text="X", summary="No.", **fields
         )
 
@@ -63,7 +63,7 @@ def test_sharing_one_file_changes_no_other(replies):
     replies.record(b"later")
     assert replies.download() == [None, b"chosen", None]
     assert "Stop sharing" not in replies.member.get(replies.case).text
-    press(replies.staff, replies.staff.get(replies.case), "Stop sharing")
+    click(replies.staff, replies.staff.get(replies.case), "Stop sharing")
     assert replies.download() == [None, None, None]
 
 
@@ -80,9 +80,9 @@ def test_file_with_a_withheld_name_is_shared_only_if_staff_keep_it(replies):
     assert "that Company 1, Inc. has withheld" in question.text
     assert replies.download() == []
     replies.record(SECRET)
-    question = press(replies.staff, replies.staff.get(replies.case), "Share this file with members")
+    question = click(replies.staff, replies.staff.get(replies.case), "Share this file with members")
     assert replies.download() == [None]
-    press(replies.staff, question, "Keep and continue")
+    click(replies.staff, question, "Keep and continue")
     assert replies.download() == [SECRET]
 
 
@@ -148,7 +148,7 @@ def test_program_shares_each_file_by_its_own_choice(app_and_letter, replies):
 
 @pytest.mark.integration
 def test_upload_survives_the_question(replies):
-    press(replies.staff, replies.record(SECRET, is_file_shared="y"), "Keep and continue")
+    click(replies.staff, replies.record(SECRET, is_file_shared="y"), "Keep and continue")
     assert replies.download() == [SECRET]
 
 

@@ -15,7 +15,8 @@ from portal.drafting.imports.service import REMOVED_LINES_MESSAGE
 from portal.drafting.working_copy import get_working_copy, save_texts
 from portal.letters.service import publish_issue
 from portal.signoffs.rounds.closing import abandon_letter
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 from tests.support.scenario import AT
 
 pytestmark = pytest.mark.integration

@@ -20,7 +20,7 @@ from portal.signoffs.offline.late_timing import get_first_sending, require_lates
 from portal.signoffs.offline.validation import OfflineAnswerSource
 from portal.signoffs.requests.models import SignatureRequest
 from portal.web.jinja.filters import get_user_timezone
-from tests.signoffs.views.browsing import Page
+from tests.signoffs.views.browsing import Tab
 from tests.support.app import client_of
 from tests.support.arguments import countersigning_arguments
 from tests.support.factories import configure
@@ -60,7 +60,7 @@ def _issue(app, scenario):
 def record(issued, member, minutes, **fields):
     scenario = issued.scenario
     client = client_of(issued.app, scenario.at(scenario.staff, start_of_minute()))
-    status = Page(client, client.get(f"/rounds/{issued.issue.round_id}"))
+    status = Tab(client, client.get(f"/rounds/{issued.issue.round_id}"))
     links = status.html.xpath("//a[starts-with(., 'Record answer')]/@href")
     (form,) = (status.open(link) for link in links if scenario.member_ids[member] in link)
     assert not form.value("at")

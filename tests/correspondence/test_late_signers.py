@@ -33,8 +33,9 @@ from tests.support.letters.issued import SILENT, issue_open_vote, list_recipient
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS
 from tests.support.scenario_snapshots import run_or_restore
-from tests.support.sending.sign_on_visitor import Visitor
-from tests.support.signoffs.requests import client_with, start_code_session
+from tests.support.sending.sign_on_visitor import SignOnVisitor
+from tests.support.sessions import client_with
+from tests.support.signoffs.requests import start_code_session
 
 NEWCOMER = "lee@quay.example"
 PUBLIC = {**CONSENTS, "naming": "public", "listing": "withheld"}
@@ -361,7 +362,7 @@ def test_public_page_shows_the_sign_on_link_only_if_public_and_not_withdrawn(iss
 @pytest.mark.variation
 def test_visitor_is_told_that_letter_is_issued_and_can_still_ask_to_sign(app, issued):
     link = db.run(links.open_link, issued.scenario.staff, letter_id=issued.issue.letter_id)
-    visitor = Visitor(app, link.path)
+    visitor = SignOnVisitor(app, link.path)
     assert "has already been issued" in visitor.response.text
     visitor.ask()
     assert "Your request has been sent" in visitor.confirm()

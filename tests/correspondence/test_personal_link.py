@@ -27,11 +27,13 @@ from portal.signoffs.requests.scope import _DISPUTE_ENDPOINTS
 from portal.signoffs.requests.tokens import create_links
 from portal.web.forms import StepUpForm
 from tests.support.actors import anonymous_actor
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 from tests.support.correspondence.rows import share_file
 from tests.support.factories import configure
 from tests.support.letters.issued import is_accessible, issue_open_vote
-from tests.support.signoffs.requests import client_with, send_request, start_code_session
+from tests.support.sessions import client_with
+from tests.support.signoffs.requests import send_request, start_code_session
 
 REPLY = "They will think about it."
 

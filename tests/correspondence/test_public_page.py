@@ -83,10 +83,10 @@ def site(tmp_path, database, monkeypatch):
     monkeypatch.setattr(public_schedule, "_MAX_UNCACHED_WORKS", 0)
     app = create_test_app(tmp_path)
     issued = LetterWithWorks(build_scenario(6, officers=1), app.extensions["rensho-installation"])
-    return Visitor(app.test_client(), issued.letter.reference, monkeypatch), issued
+    return PublicReader(app.test_client(), issued.letter.reference, monkeypatch), issued
 
 
-class Visitor:
+class PublicReader:
     """An anonymous reader of one letter. ``drawn`` collects the text of each preview image."""
 
     def __init__(self, client, reference, monkeypatch):

@@ -13,8 +13,8 @@ from portal.letters import service as letters
 from portal.letters.publishing import is_embargo_legend, suggest_time
 from tests.api.scenario import create_api_client
 from tests.support.app import client_of
-from tests.support.correspondence.buttons import press
 from tests.support.correspondence.issued_letter import IssuedLetterFixture
+from tests.support.signing import click
 
 LEGEND = "報道解禁：2999年1月20日"
 
@@ -75,7 +75,7 @@ def test_embargoed_letter_waits_for_a_choice(embargoed):
     status = staff.get(f"/rounds/{issued.round.id}")
     assert "when" not in read_form(status)
     assert LEGEND in status.text
-    refused = press(staff, status, "Publish letter", with_press="1")
+    refused = click(staff, status, "Publish letter", with_press="1")
     assert (refused.status_code, read_form(refused)["with_press"]) == (422, "1")
     api, path = create_api_client(app), f"/api/v1/issues/{issued.letter.id}/publish"
     answer = api.post(path)
@@ -84,7 +84,7 @@ def test_embargoed_letter_waits_for_a_choice(embargoed):
     assert api.post(path, json={"when": "later", "until": "2099-01-20T08:00:00Z"}).status_code == 200
     assert get_outcome(issued) == ("sealed", datetime(2099, 1, 20, 8, tzinfo=UTC))
     assert api.post(path).status_code == 409
-    press(staff, staff.get(status.request.path), "Cancel embargo")
+    click(staff, staff.get(status.request.path), "Cancel embargo")
     assert api.post(path, json={"when": "now"}).json["state"] == "published"
 
 
@@ -115,8 +115,8 @@ def test_later_date_is_sealed_and_offered_for_publication(dated):
     staff = client_of(app, issued.scenario.staff)
     status = staff.get(f"/rounds/{issued.round.id}")
     assert (read_form(status).get("when"), read_form(status)["until"]) == (None, "2099-01-20T09:00")
-    assert press(staff, status, "Publish letter").status_code == 422
-    press(staff, status, "Publish letter", when="now")
+    assert click(staff, status, "Publish letter").status_code == 422
+    click(staff, status, "Publish letter", when="now")
     assert get_outcome(issued) == ("published", None)
 
 
@@ -131,13 +131,13 @@ def test_typed_time_never_publishes_now_and_can_be_changed(app_and_letter):
     staff = client_of(app, issued.scenario.staff)
     status = staff.get(f"/rounds/{issued.round.id}")
     assert read_form(status)["when"] == "now"
-    assert press(staff, status, "Publish letter", when="later").status_code == 422
-    refused = press(staff, status, "Publish letter", until="2099-01-20T09:00")
+    assert click(staff, status, "Publish letter", when="later").status_code == 422
+    refused = click(staff, status, "Publish letter", until="2099-01-20T09:00")
     assert get_outcome(issued) == ("sealed", None)
-    status = press(staff, refused, "Publish letter", when="later")
+    status = click(staff, refused, "Publish letter", when="later")
     assert get_outcome(issued) == ("sealed", datetime(2099, 1, 20, 0, tzinfo=UTC))
     assert read_form(status)["until"] == "2099-01-20T09:00"
-    press(staff, status, "Change publication time", until="2099-01-21T09:00")
+    click(staff, status, "Change publication time", until="2099-01-21T09:00")
     assert get_outcome(issued) == ("sealed", datetime(2099, 1, 21, 0, tzinfo=UTC))
 
 
@@ -147,7 +147,7 @@ def test_supplement_offers_publish_only_after_its_letter(app_and_letter):
     sent = ManualDelivery(channel=DeliveryChannel.post, to_text="Head office", at=issued.scenario.staff.at)
     issued.run(record_delivery, issue_id=supplement.id, sent=sent)
     later = {"when": "later", "until": "2099-01-20T09:00"}
-    press(staff, staff.get(f"/rounds/{issued.letter.round_id}"), "Publish letter", **later)
+    click(staff, staff.get(f"/rounds/{issued.letter.round_id}"), "Publish letter", **later)
     status, action = staff.get(f"/rounds/{supplement.round_id}").text, f"/issues/{supplement.id}/publish"
     assert f"Publish {issued.letter.reference} first" in status
     assert action not in status + staff.get(f"/issues/{supplement.id}").text

@@ -11,8 +11,9 @@ from portal.campaigns.forms import format_addressee
 from portal.core.errors import ValidationError
 from portal.correspondence.escalation import documents
 from portal.correspondence.escalation import service as escalation
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
 from tests.support.campaigns import change_recipient
+from tests.support.client import submit
 from tests.support.scenario import AT
 
 pytestmark = pytest.mark.integration

@@ -42,13 +42,14 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.rounds.extension import extend_round
 from portal.signoffs.voiding.service import void_approval
-from tests.support.app import client_of, create_test_app, submit
-from tests.support.correspondence.buttons import press
+from tests.support.app import client_of, create_test_app
+from tests.support.client import submit
 from tests.support.correspondence.issued_letter import IssuedLetterFixture
 from tests.support.correspondence.rows import share_file
 from tests.support.disclosure import Campaign
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import AT, CONSENTS, DEADLINE
+from tests.support.signing import click
 
 FILE = Attachment("reply.pdf", digest_bytes(b"reply"))
 
@@ -96,11 +97,11 @@ def test_keep_is_logged_and_covers_only_the_passages_shown(app_and_letter):
     app, issued = app_and_letter
     staff, text = client_of(app, issued.scenario.staff), "Company 1, Inc. agrees."
     inquiry = db.run(raise_inquiry, issued.member(0), campaign_id=issued.scenario.campaign_id, text="News?")
-    question = press(staff, staff.get(f"/inquiries/{inquiry.id}"), "Record answer", answer=text)
+    question = click(staff, staff.get(f"/inquiries/{inquiry.id}"), "Record answer", answer=text)
     assert "that Company 1, Inc. has withheld" in question.text
-    assert press(staff, question, "Continue with edits").status_code == 422
-    assert press(staff, question, "Keep and continue", answer="Company 1, Inc. signed.").status_code == 422
-    press(staff, question, "Keep and continue")
+    assert click(staff, question, "Continue with edits").status_code == 422
+    assert click(staff, question, "Keep and continue", answer="Company 1, Inc. signed.").status_code == 422
+    click(staff, question, "Keep and continue")
     assert db.read(get_inquiry, issued.member(0), inquiry_id=inquiry.id).answer == text
     kept = sa.select(sa.func.count()).where(LogEntry.kind == "campaigns:passage:kept")
     assert db.fetch(lambda session: session.scalar(kept)) == 1
@@ -111,7 +112,7 @@ def test_reply_keeps_its_upload_while_staff_edit_and_share_it(app_and_letter):
     app, issued = app_and_letter
     staff, member = client_of(app, issued.scenario.staff), client_of(app, issued.member(0))
     chronology = f"/campaigns/{issued.scenario.campaign_id}/correspondence"
-    question = press(
+    question = click(
         staff,
         staff.get(f"/issues/{issued.letter.id}/responses/new"),
         "Record response",
@@ -122,13 +123,13 @@ def test_reply_keeps_its_upload_while_staff_edit_and_share_it(app_and_letter):
         **{f"demand_{demand.number}": "refused" for demand in issued.run(service.list_issue_demands)},
     )
     (edit,) = lxml.html.fromstring(question.text).xpath("//a[.='Edit']/@href")
-    question = press(staff, staff.get(edit), "Record response", summary="They praise Company 1, Inc.")
+    question = click(staff, staff.get(edit), "Record response", summary="They praise Company 1, Inc.")
     (item,) = list_texts(issued)
     assert staff.get(f"/responses/{item.text.key}/file").data == b"reply"
-    assert press(staff, question, "Keep and share", keep_passages="").status_code == 422
+    assert click(staff, question, "Keep and share", keep_passages="").status_code == 422
     assert "Company 1" not in member.get(chronology).text
     assert "They praise" not in client_of(app, issued.member(1)).get(chronology).text
-    press(staff, question, "Keep and share")
+    click(staff, question, "Keep and share")
     assert [part in member.get(chronology).text for part in ("They know", "They praise")] == [False, True]
 
 
@@ -140,7 +141,7 @@ def test_staff_see_who_can_read_a_reply_from_a_program_and_can_hide_it(app_and_l
     page = staff.get(app.url_map.bind("").build("correspondence.texts", case))
     assert "except Company 1, Inc." in page.text
     assert "“COMPANY 1” may refer" in page.text
-    assert "Not shared" in press(staff, page, "Hide").text
+    assert "Not shared" in click(staff, page, "Hide").text
     assert read_reply(issued, 1, reply) == ("", None)
 
 

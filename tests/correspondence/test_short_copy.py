@@ -14,7 +14,8 @@ from tests.support.app import client_of
 from tests.support.disclosure import Campaign
 from tests.support.letters.issued import issue_letter
 from tests.support.pdf.poppler import extract_pdf_text
-from tests.support.signoffs.requests import client_with, start_code_session
+from tests.support.sessions import client_with
+from tests.support.signoffs.requests import start_code_session
 from tests.support.verification import verify_bytes
 
 WORKS, EXHIBITS = {"schedule": {"works": 2}}, {"exhibits": [{"number": 1, "title": {"en": "Survey"}}]}

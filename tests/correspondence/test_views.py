@@ -8,8 +8,8 @@ from flask import Flask
 from portal import db
 from portal.correspondence.models import DeliveryChannel
 from portal.correspondence.service import prepare_delivery
-from tests.support.app import client_with_new_seat, submit
-from tests.support.correspondence.buttons import press
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.correspondence.rows import (
     PROJECTION,
     SEALED,
@@ -18,6 +18,7 @@ from tests.support.correspondence.rows import (
     publish,
 )
 from tests.support.html_checks import page, text_of
+from tests.support.signing import click
 
 
 def page_text(response) -> str:
@@ -56,7 +57,7 @@ def test_member_sees_confirmed_delivery_and_proof_but_not_staff_details(
     assert "123-456" in text
     assert "by Hanako" not in text
     assert signer.get(f"{delivery}/proof").status_code == 404
-    press(staff, staff.get(url), "Share this file with members")
+    click(staff, staff.get(url), "Share this file with members")
     proof = signer.get(f"{delivery}/proof")
     assert proof.data == "受領".encode()
     assert proof.headers["Content-Disposition"].startswith("attachment")

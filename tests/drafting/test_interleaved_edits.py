@@ -16,9 +16,10 @@ from portal.core.errors import Conflict
 from portal.identity.people.service import create_person
 from tests.support.actors import make_actor
 from tests.support.app import client_with_new_seat
+from tests.support.client import Page
 from tests.support.drafting.word_editor import WordSimulator
 from tests.support.scenario import STAFF, build_scenario
-from tests.support.scenarios.shared_draft import SharedDraft, read_form
+from tests.support.scenarios.shared_draft import SharedDraft
 from tests.support.tiers import SOAK
 
 PARAGRAPHS = (
@@ -120,7 +121,7 @@ class Team:
         self.expected, self.numbers, self.proposed = set(list_sentences(draft.text)), count(100), {}
         self.accepted, self.undo = set(), {}
         self.recipient = {"office": "Berth Office 1", "address": "2 Quay Street"}
-        url, values = read_form(draft.staff.get(f"{draft.path}/edit"), "Save")
+        url, values = Page(draft.staff.get(f"{draft.path}/edit")).read_button("Save")
         assert draft.staff.post(url, data=values | {"block_en": self.block}).status_code == 303
         self.editors = [client.get(f"{draft.path}/edit") for client in self.staff]
         self.files = [draft.download(client) for client in self.staff]
@@ -154,7 +155,7 @@ class Team:
         self.expected = self.expected.difference(edit.removed).union(edit.added)
 
     def save(self, who, kind, pick):
-        url, values = read_form(self.editors[who], "Save")
+        url, values = Page(self.editors[who]).read_button("Save")
         source = values["text_en"].replace("\r\n", "\n")
         edit = self.choose_edit(source, kind, pick)
         response = self.staff[who].post(url, data=values | {"text_en": edit.apply_to_source(source)})
@@ -169,14 +170,14 @@ class Team:
         """Press Save again if the conflict's text has two wordings of one sentence."""
         if "conflicting edits" not in page.text:
             return
-        url, values = read_form(page, "Save")
+        url, values = Page(page).read_button("Save")
         wordings = {re.sub(r"\d+", "", text) for text in edit.removed if edit.kind == "reword"}
         rivals = {text for text in self.expected - {*edit.removed} if re.sub(r"\d+", "", text) in wordings}
         if rivals and {*rivals, *edit.added} <= {*list_sentences(values["text_en"])}:
             assert self.staff[who].post(url, data=values).status_code == 409, "both versions were saved"
 
     def move(self, who, _kind, _pick):
-        url, values = read_form(self.editors[who], "Save")
+        url, values = Page(self.editors[who]).read_button("Save")
         subject, first, *others = values["text_en"].replace("\r\n", "\n").strip().split("\n\n")
         moved = "\n\n".join([subject, *others, first])
         assert self.staff[who].post(url, data=values | {"text_en": moved}).status_code in {303, 409}
@@ -190,11 +191,11 @@ class Team:
         """Upload and save a file, which stays open in Word. Return False after a conflict."""
         page = self.draft.upload(data, self.staff[who])
         if "Change the earlier edits" in page.text:  # Each editor has their own file.
-            url, values = read_form(page, "Change the earlier edits")
+            url, values = Page(page).read_button("Change the earlier edits")
             page = self.staff[who].post(url, data=values)
         assert page.status_code in {200, 409}
         if page.status_code == 200:
-            url, values = read_form(page, "Save")
+            url, values = Page(page).read_button("Save")
             page = self.staff[who].post(url, data=values)
             assert page.status_code == 303 or (edit.kind == "readdress" and "Someone else" in page.text)
         else:
@@ -220,7 +221,7 @@ class Team:
     def readdress(self, who, _kind, pick):
         name = list(self.recipient)[pick % 2]
         self.recipient[name] = re.sub(r"\d+", str(next(self.numbers)), self.recipient[name])
-        url, values = read_form(self.staff[who].get(f"{self.draft.path}/edit"), "Save")
+        url, values = Page(self.staff[who].get(f"{self.draft.path}/edit")).read_button("Save")
         assert self.staff[who].post(url, data=values | {"block_en": self.block}).status_code == 303
 
     def readdress_in_word(self, who, _kind, pick):
@@ -255,7 +256,7 @@ class Team:
     def accept(self, who, _kind, pick, decision="accept"):
         if ids := [proposal.id for proposal in self.draft.list_proposals() if proposal.is_open]:
             chosen = ids[pick % len(ids)]
-            token = read_form(self.editors[who], "Save")[1]
+            token = Page(self.editors[who]).read_button("Save").values
             values = {name: value for name, value in token.items() if name in {"csrf_token", "acting_seat"}}
             response = self.staff[who].post(
                 f"/proposals/{chosen}/{decision}", data=values | {"reason": "No."}
@@ -274,7 +275,7 @@ class Team:
         page = self.staff[who].get(f"/proposals/{chosen}/adapt")
         if "Accept wording" not in page.text or "Where both change" in page.text:
             return
-        url, values = read_form(page, "Accept wording")
+        url, values = Page(page).read_button("Accept wording")
         self.save(1 - who, "reword", pick)
         added = f"Dues rose {next(self.numbers)} times."
         response = self.staff[who].post(url, data=values | {"text": f"{values['text']} {added}"})

@@ -14,7 +14,8 @@ from portal.drafting.composition.brief import brief_from_toml
 from portal.drafting.wizard import examples
 from portal.drafting.wizard.service import list_missing_exhibits
 from portal.evidence import service as evidence
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.evidence import add, compose
 from tests.support.html_checks import page, text_of
 from tests.support.works.sample_lists import make_works_scenario

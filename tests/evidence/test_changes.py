@@ -14,7 +14,8 @@ from portal.drafting.wizard.service import list_missing_exhibits
 from portal.evidence import service as evidence
 from portal.evidence.models import Exhibit
 from portal.evidence.validation import MAX_LENGTHS
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.evidence import add, compose
 
 

@@ -4,9 +4,10 @@ import io
 
 import pytest
 
-from tests.support.app import submit
+from tests.support.client import submit
 from tests.support.sending.link_visitor import circulate
-from tests.support.signoffs.requests import client_with, latest_token, start_code_session
+from tests.support.sessions import client_with
+from tests.support.signoffs.requests import latest_token, start_code_session
 
 
 @pytest.mark.integration

@@ -13,7 +13,8 @@ from portal.correspondence import text_review
 from portal.evidence import service as evidence
 from portal.evidence.enclosures import EnclosedPdf, UnchosenVersionError, prepare_enclosure
 from portal.letters.preflight.service import check_draft
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 from tests.support.disclosure import HIDDEN, Campaign
 from tests.support.evidence import add
 from tests.support.pdf_files import build_pdf, make_covered_pdf, make_pdf, save_pdf

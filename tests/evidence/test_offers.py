@@ -39,12 +39,13 @@ from portal.signoffs.answers.confirmation import (
 from portal.signoffs.disclosure.notices import list_unconsented_mentions
 from portal.signoffs.rounds.frame import redact_frame
 from portal.works.submissions.review import return_submission
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 from tests.support.disclosure import HIDDEN, Campaign
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS
-from tests.support.sessions import client_for
-from tests.support.signoffs.requests import answer, client_with, open_vote, send_request, start_code_session
+from tests.support.sessions import client_for, client_with
+from tests.support.signoffs.requests import answer, open_vote, send_request, start_code_session
 
 WORK, PROMPT = "Starfall Odyssey", "a pilot with a crimson scarf"
 OFFERED = "The Black Witch"

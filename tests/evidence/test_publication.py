@@ -15,7 +15,8 @@ from portal.letters.issuance.service import reserve_issue
 from portal.letters.supplements import withdraw_name
 from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 from tests.support.disclosure import Campaign
 from tests.support.queued_mail import list_mail
 

@@ -11,7 +11,8 @@ from portal import db
 from portal.core.digest import digest_bytes
 from portal.core.errors import Forbidden, NotFound, ValidationError
 from portal.evidence import service as evidence
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.evidence import add
 from tests.support.html_checks import page, text_of
 from tests.support.works.sample_lists import AT, make_works_scenario

@@ -20,7 +20,8 @@ from portal.works.claims.service import answer_claims, list_work_claims, settle_
 from portal.works.fields.identifiers import Identifier, IdentifierScheme
 from portal.works.fields.work import WorkKind, WorkListing, WorkRow
 from portal.works.submissions.review import return_submission
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.html_checks import page, text_of
 from tests.support.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works_scenario, with_urls
 

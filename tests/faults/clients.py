@@ -1,4 +1,4 @@
-"""Simulated browsers for fault tests: HTTPS through the proxy, with cookies and forms."""
+"""The client for a running portal, over real sockets, and the steps that fault tests take with it."""
 
 import http.client
 import io
@@ -15,15 +15,13 @@ from werkzeug.test import encode_multipart
 
 from portal.core.ids import new_id
 from tests.faults.coalition import SeatedUser
-from tests.support.html_checks import hidden_fields
-from tests.support.sessions import next_code, start_test_session
+from tests.support.client import hidden_fields, read_token
+from tests.support.sessions import encode_cookie, next_code, start_test_session
 
 
 def cookie_for(app: Flask, user: SeatedUser) -> str:
     """Open a two-factor session for *user* and return its cookie value."""
-    session = start_test_session(user.person_id, user.seat_id)
-    signer = app.session_interface.get_signing_serializer(app)  # type: ignore[attr-defined]
-    return str(signer.dumps({"_user_id": session.token, "_fresh": True}))
+    return encode_cookie(app, start_test_session(user.person_id, user.seat_id).token)
 
 
 @dataclass(frozen=True)
@@ -36,16 +34,19 @@ class PortalResponse:
 
 
 @dataclass
-class Browser:
+class SocketClient:
     """A client that keeps its connection and cookie. Raises `OSError` on an incomplete response."""
 
     url: str
-    trust: ssl.SSLContext | None
+    trust: ssl.SSLContext | None = None
     """None for plain HTTP."""
-    cookie: str
+    cookie: str = ""
     seconds: float = 30
     address: str = ""
     """The local source IP address, or empty for any."""
+    keeps_alive: bool = True
+    """False to connect for each request, so that a pause cannot outlast the server's keep-alive time."""
+    _token: str = ""
     _connection: http.client.HTTPConnection | None = None
 
     def get(self, path: str) -> PortalResponse:
@@ -54,13 +55,27 @@ class Browser:
 
     def post(self, path: str, fields: Mapping[str, str]) -> PortalResponse:
         """Send a form."""
-        return self._request("POST", path, urlencode(fields).encode())
+        return self._request("POST", path, urlencode(fields, doseq=True).encode())
+
+    def upload(self, path: str, name: str, content: bytes, **fields: str) -> PortalResponse:
+        """Send a form with a file. The first upload loads the form for its token, or returns why it cannot."""
+        if not self._token:
+            if (page := self.get(path)).status != 200:
+                return page
+            self._token = read_token(page.text)
+        file = FileStorage(io.BytesIO(content), name)
+        boundary, body = encode_multipart({"csrf_token": self._token, **fields, "file": file})
+        return self._request("POST", path, body, f"multipart/form-data; boundary={boundary}")
 
     def verify(self, letter: bytes) -> PortalResponse:
         """Upload a file for verification, as a recipient of a letter would."""
-        values = {**hidden_fields(self.get("/verify").text), "file": FileStorage(io.BytesIO(letter), "a.pdf")}
-        boundary, body = encode_multipart(values)
-        return self._request("POST", "/verify", body, f"multipart/form-data; boundary={boundary}")
+        return self.upload("/verify", "letter.pdf", letter)
+
+    def close(self) -> None:
+        """Close the connection. The next request opens another."""
+        if self._connection is not None:
+            self._connection.close()
+            self._connection = None
 
     def _request(
         self,
@@ -80,7 +95,12 @@ class Browser:
                 source_address=(self.address, 0) if self.address else None,
             )
         name = "__Host-rensho" if self.trust else "rensho"
-        headers = {"Cookie": f"{name}={self.cookie}", "Origin": self.url, "Referer": self.url + path}
+        headers = {
+            "Cookie": f"{name}={self.cookie}",
+            "Origin": self.url,
+            "Referer": self.url + path,
+            "Accept-Language": "en",
+        }
         if body is not None:
             headers["Content-Type"] = content_type
         try:
@@ -88,9 +108,10 @@ class Browser:
             response = self._connection.getresponse()
             text = response.read().decode()
         except (OSError, http.client.HTTPException) as error:
-            self._connection.close()
-            self._connection = None
+            self.close()
             raise ConnectionError(f"{method} {path}: {error!r}") from error
+        if not self.keeps_alive:
+            self.close()
         for header in response.headers.get_all("Set-Cookie") or ():
             if match := re.match(rf"{name}=([^;]+)", header):
                 self.cookie = match[1]
@@ -104,7 +125,7 @@ APPROVE = {"decision": "approve", "text": "y", "mandate": "y", "naming": "public
 class Signatory:
     """A signatory who signs off repeatedly, with a new idempotency key each time."""
 
-    browser: Browser
+    browser: SocketClient
     email: str
     vote: str
     fields: dict[str, str] = field(default_factory=dict)
@@ -138,7 +159,7 @@ class Signatory:
         return self.sign(code=next_code(self.email))
 
 
-def issue(staff: Browser, letter_id: str, code: str) -> str:
+def issue(staff: SocketClient, letter_id: str, code: str) -> str:
     """Issue an approved letter and return the issue's ID. Raises `Unacknowledged`."""
     path = f"/letters/{letter_id}/issue"
     response = staff.get(path)

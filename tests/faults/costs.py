@@ -25,7 +25,7 @@ from portal.drafting.wizard import examples
 from portal.rehearsal import scenario
 from tests.faults.clients import APPROVE, cookie_for
 from tests.faults.coalition import WORKS, Coalition, acting, build_coalition, open_node_app
-from tests.support.html_checks import hidden_fields
+from tests.support.client import hidden_fields
 from tests.support.issuing import issue_letter
 from tests.support.sessions import next_code
 

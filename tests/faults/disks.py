@@ -7,15 +7,13 @@ controlled at run time.
 import re
 import subprocess
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 from threading import Event, Thread
-from typing import Any, Final, Self
-from urllib.parse import urlsplit
+from typing import Final, Self
 
 import sqlalchemy as sa
 from flask import Flask
@@ -24,9 +22,9 @@ from portal import db
 from portal.app import create_app
 from portal.config.settings import Settings
 from portal.core.ids import new_id
+from tests.faults.clients import SocketClient
 from tests.support.programs import require_program
 from tests.support.servers import free_port, running_portal
-from tests.support.sessions import start_test_session
 
 SECRET: Final = "s" * 40
 WRITE_CALLS: Final = ("posix/io/rw/write", "posix/io/rw/pwrite", "posix/io/rw/ftruncate")
@@ -64,6 +62,9 @@ class FaultyInstallation:
         """Stop injecting failures into these calls."""
         commands = [word for name in names for word in ("-c", f"disable name={name}")]
         subprocess.run([require_program("fiu-ctrl"), *commands, *self._pipes], check=True, timeout=30)
+
+    def connect(self, cookie: str = "") -> SocketClient:
+        return SocketClient(self.url, cookie=cookie, seconds=60, keeps_alive=False)
 
     def titles(self) -> Counter[str]:
         """Count the exhibits by title."""
@@ -109,84 +110,11 @@ def seat_of(person_id: str) -> str:
         return str(session.scalars(sa.select(seat.id).where(seat.person_id == person_id)).one())
 
 
-# --- Users ---
-
-
-@dataclass(frozen=True)
-class DiskTestResponse:
-    """A response: its status, redirect location and text."""
-
-    status: int
-    location: str
-    text: str
-
-
-@dataclass
-class Browser:
-    """A signed-in client. Raises `OSError` on an incomplete response."""
-
-    url: str
-    cookie: str = ""
-    seconds: float = 60
-    _token: str = ""
-
-    @classmethod
-    def of(cls, installation: FaultyInstallation, person_id: str, seat_id: str) -> Self:
-        token = start_test_session(person_id, seat_id).token
-        signer: Any = installation.app.session_interface.get_signing_serializer(installation.app)  # type: ignore[attr-defined]
-        return cls(installation.url, str(signer.dumps({"_user_id": token, "_fresh": True, "language": "en"})))
-
-    def ask(self, path: str, fields: Mapping[str, str | tuple[str, bytes]] | None = None) -> DiskTestResponse:
-        """GET a page, or POST *fields* as multipart/form-data (RFC 7578). A file is ``(name, bytes)``."""
-        parts = urlsplit(self.url)
-        connection = HTTPConnection(parts.hostname or "", parts.port, timeout=self.seconds)
-        headers = {"Cookie": f"rensho={self.cookie}", "Referer": self.url + path, "Accept-Language": "en"}
-        body = None
-        if fields is not None:
-            boundary = new_id()
-            headers["Content-Type"] = f"multipart/form-data; boundary={boundary}"
-            body = (
-                b"".join(_encode_part(boundary, name, value) for name, value in fields.items())
-                + f"--{boundary}--\r\n".encode()
-            )
-        try:
-            connection.request("GET" if fields is None else "POST", path, body, headers)
-            response = connection.getresponse()
-            text = response.read().decode("utf-8", "replace")
-        except HTTPException as error:
-            raise OSError(f"{path}: {error!r}") from error
-        finally:
-            connection.close()
-        for header in response.headers.get_all("Set-Cookie") or ():
-            if match := re.match(r"rensho=([^;]+)", header):
-                self.cookie = match[1]
-        return DiskTestResponse(response.status, response.getheader("Location") or "", text)
-
-    def fill(self, path: str, fields: Mapping[str, str | tuple[str, bytes]]) -> DiskTestResponse:
-        """Submit the form at *path*, first fetching a CSRF token if there is none yet."""
-        if not self._token:
-            page = self.ask(path)
-            match = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', page.text)
-            if match is None:
-                return page
-            self._token = match[1]
-        return self.ask(path, {"csrf_token": self._token, **fields})
-
-
-def _encode_part(boundary: str, name: str, value: str | tuple[str, bytes]) -> bytes:
-    file, data = ("", value.encode()) if isinstance(value, str) else (f'; filename="{value[0]}"', value[1])
-    return (
-        f'--{boundary}\r\nContent-Disposition: form-data; name="{name}"{file}\r\n\r\n'.encode()
-        + data
-        + b"\r\n"
-    )
-
-
 @dataclass
 class ExhibitUploaders:
     """A context manager in which users keep uploading exhibits until it exits."""
 
-    browsers: Sequence[Browser]
+    browsers: Sequence[SocketClient]
     campaign_id: str
     kept: list[str] = field(default_factory=list)
     """The titles of the acknowledged exhibits."""
@@ -208,19 +136,17 @@ class ExhibitUploaders:
         for thread in self._threads:
             thread.join()
 
-    def _keep_uploading(self, browser: Browser) -> None:
+    def _keep_uploading(self, browser: SocketClient) -> None:
         while not self._stop.is_set():
             self.add(browser)
 
-    def add(self, browser: Browser) -> bool:
+    def add(self, browser: SocketClient) -> bool:
         """Upload one exhibit and return True if it was acknowledged."""
         title = new_id()
         at = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M")
         try:
-            response = browser.fill(
-                f"/campaigns/{self.campaign_id}/exhibits/new",
-                {"title_en": title, "captured_at": at, "file": ("a.txt", title.encode() * 100)},
-            )
+            path = f"/campaigns/{self.campaign_id}/exhibits/new"
+            response = browser.upload(path, "a.txt", title.encode() * 100, title_en=title, captured_at=at)
         except OSError as error:
             self.unclear.append(f"no answer: {error!r}")
             return False

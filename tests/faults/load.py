@@ -29,7 +29,7 @@ from portal import db
 from portal.config.settings import ROOT
 from portal.core.actor import system_actor
 from portal.notifications import outbox
-from tests.faults.clients import Browser
+from tests.faults.clients import SocketClient
 from tests.faults.coalition import build_coalition, open_node_app
 from tests.faults.workload import (
     AcknowledgedWork,
@@ -38,7 +38,7 @@ from tests.faults.workload import (
     audit_work,
     count_delivered_files,
 )
-from tests.support.html_checks import hidden_fields
+from tests.support.client import hidden_fields
 
 NODES = ("web1", "web2", "worker1")
 WARM_UP_SECONDS = 5.0
@@ -162,7 +162,7 @@ def verify_page(
     topology = users.topology
 
     def guess(number: int) -> None:
-        browser = Browser(topology.url, topology.trust, "")
+        browser = SocketClient(topology.url, topology.trust)
         while not stop.is_set():
             page = browser.get("/sign-in")
             fields = {
@@ -178,7 +178,7 @@ def verify_page(
         threads += [threading.Thread(target=guess, args=(index,), daemon=True) for index in range(flood)]
         for thread in threads:
             thread.start()
-        visitor, times = Browser(topology.url, topology.trust, ""), []
+        visitor, times = SocketClient(topology.url, topology.trust), []
         started = time.monotonic()
         while (now := time.monotonic()) < started + seconds:
             assert visitor.get("/verify").status == 200

@@ -18,9 +18,9 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.members.registry.service import get_association, set_association
-from tests.faults.clients import Browser, PortalResponse, Unacknowledged, cookie_for
+from tests.faults.clients import PortalResponse, SocketClient, Unacknowledged, cookie_for
 from tests.faults.workload import SimulatedUsers
-from tests.support.html_checks import hidden_fields
+from tests.support.client import hidden_fields
 from tests.support.scenarios.link_signer import read_defaults
 from tests.support.sessions import next_code
 from tests.support.signoffs.review_form import read_review_form
@@ -116,7 +116,7 @@ class LinkSigners(SimulatedUsers):
 
     def _sign(self, index: int, link: str, key: str) -> str:
         """Go from the link to the receipt in a new browser. A retry repeats the form's idempotency *key*."""
-        browser = Browser(self.topology.url, self.topology.trust, "", address=self.source_address(index))
+        browser = SocketClient(self.topology.url, self.topology.trust, address=self.source_address(index))
         codes = self.mailboxes.codes[EMAILS[index]]
         while not codes.empty():
             codes.get()
@@ -147,7 +147,7 @@ class LinkSigners(SimulatedUsers):
     def _countersign_and_issue(self, round_id: str) -> str:
         officer = self.coalition.officer
         assert officer is not None
-        browser = Browser(self.topology.url, self.topology.trust, cookie_for(self.app, officer))
+        browser = SocketClient(self.topology.url, self.topology.trust, cookie_for(self.app, officer))
         status_path, path = f"/rounds/{round_id}", f"/rounds/{round_id}/issue"
         page = _require_page(browser.get(status_path))
         if f'action="{path}"' in page:  # Otherwise, the response to an earlier attempt was lost.
@@ -160,13 +160,13 @@ class LinkSigners(SimulatedUsers):
         return issued[1]
 
 
-def _create_letter(staff: Browser, number: int) -> str:
+def _create_letter(staff: SocketClient, number: int) -> str:
     fields = hidden_fields(_require_page(staff.get("/letters/new")))
     response = staff.post("/letters/new", fields | {"addressee": "Ministry", "text": LETTER.format(number)})
     return _read_redirect(response, r"/drafts/(\w+)/signers")
 
 
-def _save_signers(staff: Browser, letter_id: str) -> str:
+def _save_signers(staff: SocketClient, letter_id: str) -> str:
     path = f"/drafts/{letter_id}/signers"
     response = staff.post(path, hidden_fields(_require_page(staff.get(path))) | {"lines": SIGNERS})
     if "listed twice" in response.text:  # They were saved, and the earlier response was lost.
@@ -174,12 +174,12 @@ def _save_signers(staff: Browser, letter_id: str) -> str:
     return _read_redirect(response, r"/drafts/(\w+)/review")
 
 
-def _send_letter(staff: Browser, letter_id: str) -> str:
+def _send_letter(staff: SocketClient, letter_id: str) -> str:
     """Press "Send for signature" and return the round's ID."""
     path = f"/drafts/{letter_id}/review"
     response = staff.get(path)
     if response.status == 200:  # Otherwise it is already sent, and the earlier response was lost.
-        fields = {name: values[0] for name, values in read_review_form(response.text).items()}
+        fields = read_review_form(response.text)
         response = staff.post(path, fields | {"send": "1", "threshold": "unanimity"})
     return _read_redirect(response, r"/rounds/(\w+)")
 

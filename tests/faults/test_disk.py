@@ -13,16 +13,17 @@ from portal import db
 from portal.audit import integrity
 from portal.core.actor import system_actor
 from tests.faults import disks
+from tests.faults.clients import SocketClient
 from tests.faults.disks import (
     EIO,
     ENOSPC,
     SYNC_CALLS,
     WRITE_CALLS,
-    Browser,
     ExhibitUploaders,
     FaultyInstallation,
 )
 from tests.support.issuing import carry_and_issue, list_edition_digests
+from tests.support.sessions import encode_cookie, start_test_session
 from tests.support.tiers import SOAK
 
 MIN_REJECTIONS = 10_000 if SOAK else 50
@@ -38,9 +39,10 @@ def issue_letter(installation, make_scenario):
     installation.campaign_id, installation.person_id = scenario.campaign_id, scenario.staff.person_id
 
 
-def open_staff_browser(installation: FaultyInstallation) -> Browser:
+def open_staff_browser(installation: FaultyInstallation) -> SocketClient:
     """Return a staff browser that was last seen minutes ago. Failing to record its activity must not matter."""
-    browser = Browser.of(installation, installation.person_id, disks.seat_of(installation.person_id))
+    session = start_test_session(installation.person_id, disks.seat_of(installation.person_id))
+    browser = installation.connect(encode_cookie(installation.app, session.token, language="en"))
     before = datetime.now(UTC) - timedelta(minutes=5)
     with installation.database.write.begin() as connection:
         connection.execute(sa.update(db.Base.metadata.tables["session"]).values(last_seen_at=before))
@@ -53,11 +55,11 @@ def read_issued_pdf(installation: FaultyInstallation) -> bytes:
     return next(data for data in map(files.get, digests) if data.startswith(b"%PDF"))
 
 
-def assert_reads_work(installation: FaultyInstallation, browser: Browser, pdf: bytes) -> None:
+def assert_reads_work(installation: FaultyInstallation, browser: SocketClient, pdf: bytes) -> None:
     """Assert that pages and verification respond normally."""
     for path in ("/", f"/campaigns/{installation.campaign_id}/exhibits", "/verify", "/healthz"):
-        assert browser.ask(path).status == 200, path
-    response = Browser(installation.url).fill("/verify", {"file": ("letter.pdf", pdf)})
+        assert browser.get(path).status == 200, path
+    response = installation.connect().verify(pdf)
     assert response.status == 200
     assert "This file is genuine" in response.text
 

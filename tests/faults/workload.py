@@ -29,7 +29,7 @@ from portal.core.ids import new_id
 from portal.letters.installation import Installation
 from portal.notifications.outbox import WITHDRAWN
 from portal.ops.backup.file_refs import list_required_digests
-from tests.faults.clients import Browser, Signatory, Unacknowledged, cookie_for, issue
+from tests.faults.clients import Signatory, SocketClient, Unacknowledged, cookie_for, issue
 from tests.faults.coalition import Coalition
 from tests.support.issuing import list_edition_digests
 from tests.support.sessions import next_code
@@ -80,11 +80,13 @@ class SimulatedUsers:
     _stop: threading.Event = field(default_factory=threading.Event)
     _hurry: threading.Event = field(default_factory=threading.Event)
 
-    def browser(self, who: int | None = None) -> Browser:
+    def browser(self, who: int | None = None) -> SocketClient:
         """Return a browser for the signatory with this index, or for staff if it is None."""
         user = self.coalition.staff if who is None else self.coalition.signatories[who]
         address = "" if who is None else self.source_address(who)
-        return Browser(self.topology.url, self.topology.trust, cookie_for(self.app, user), address=address)
+        return SocketClient(
+            self.topology.url, self.topology.trust, cookie_for(self.app, user), address=address
+        )
 
     @staticmethod
     def source_address(who: int) -> str:
@@ -170,7 +172,7 @@ class SimulatedUsers:
             started = time.monotonic()
             for path in ("/", f"/rounds/{self.coalition.vote}", "/log/checkpoint"):
                 assert staff.get(path).status == 200, path
-            assert "This file is genuine" in Browser(staff.url, staff.trust, "").verify(letter).text
+            assert "This file is genuine" in SocketClient(staff.url, staff.trust).verify(letter).text
             return time.monotonic() - started
 
         return read

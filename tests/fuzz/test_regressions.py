@@ -2,7 +2,6 @@
 
 import io
 import json
-import re
 from base64 import urlsafe_b64encode
 from datetime import timedelta
 
@@ -24,8 +23,8 @@ from portal.web.jinja import filters
 from portal.web.parameters import get_upload_name
 from portal.works.fields import cell_parsers
 from tests.faults.clients import APPROVE
-from tests.support.app import create_test_app, submit
-from tests.support.html_checks import hidden_fields
+from tests.support.app import create_test_app
+from tests.support.client import get_token, hidden_fields, submit
 
 pytestmark = pytest.mark.both_databases
 
@@ -108,17 +107,11 @@ def test_api_rejects_deeply_nested_or_oversized_json(portal_app):
     assert response.status_code == 413
 
 
-def _get_csrf_token(client) -> str:
-    match = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', client.get("/sign-in").text)
-    assert match is not None
-    return match[1]
-
-
 @pytest.mark.variation
 def test_file_sent_for_a_text_field_is_rejected(portal_app):
     client = portal_app.test_client()
     fields = {
-        "csrf_token": _get_csrf_token(client),
+        "csrf_token": get_token(client, "/sign-in"),
         "email": (io.BytesIO(b"a@b.example"), "a.txt"),
         "password": "wrong",
     }
@@ -129,7 +122,7 @@ def test_file_sent_for_a_text_field_is_rejected(portal_app):
 @pytest.mark.parametrize("text", [DEEPLY_NESTED, "7", '["email"]', '{"email": 7, "password": {}}'])
 def test_json_body_sent_to_a_form_is_rejected(portal_app, text):
     client = portal_app.test_client()
-    headers = {"X-CSRFToken": _get_csrf_token(client)}
+    headers = {"X-CSRFToken": get_token(client, "/sign-in")}
     response = client.post("/sign-in", data=text, content_type="application/json", headers=headers)
     assert response.status_code == 422
 

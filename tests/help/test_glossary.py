@@ -12,7 +12,8 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
 from tests.support.actors import make_actor
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.factories import create_association
 from tests.support.html_checks import page, text_of
 from tests.support.rows import insert

@@ -6,7 +6,8 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.html_checks import page, text_of
 from tests.support.works.sample_lists import MIST, WorksScenario, make_works_scenario
 

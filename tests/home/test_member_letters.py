@@ -9,13 +9,12 @@ from portal.campaigns.models import Participation
 from portal.campaigns.participation import has_joined
 from portal.members.models import Member
 from portal.signoffs.requests.models import SignatureRequest
-from tests.support.app import submit
+from tests.support.client import hidden_fields, submit
 from tests.support.factories import configure
-from tests.support.html_checks import hidden_fields
 from tests.support.rows import update
-from tests.support.sessions import client_for
+from tests.support.sessions import client_for, client_with
 from tests.support.signoffs.mailbox import sign_in
-from tests.support.signoffs.requests import EMAIL, client_with, open_vote, send_request
+from tests.support.signoffs.requests import EMAIL, open_vote, send_request
 
 
 def member_client(app, scenario, number=0):

@@ -16,9 +16,8 @@ from portal.signoffs.rounds.closing import close_round
 from tests.support.actors import anonymous_actor
 from tests.support.arguments import countersigning_arguments
 from tests.support.scenarios.office import LETTER
-from tests.support.sending.link_visitor import JANE, Visitor, circulate
-from tests.support.sessions import client_for
-from tests.support.signoffs.requests import client_with
+from tests.support.sending.link_visitor import JANE, LinkVisitor, circulate
+from tests.support.sessions import client_for, client_with
 from tests.support.statements import count_statements
 
 LINE = f"Acme Inc., Jane Smith, {JANE}"
@@ -39,7 +38,7 @@ def add_letter(app, office, stage, signer):
     view = office.send(LINE if stage == "issued" else f"{LINE}\nOrca Ltd, Bo Ray, bo@orca.example")
     if stage == "open":
         return
-    visitor = Visitor(app)
+    visitor = LinkVisitor(app)
     visitor.client = signer()
     visitor.open(f"/rounds/{view.id}/sign")
     visitor.press("Approve and sign", title="Counsel", naming="public", works_titles="Paper Moon")

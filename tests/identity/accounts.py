@@ -15,8 +15,7 @@ from portal.notifications import mailer
 from portal.notifications.models import Message
 from tests.support.actors import make_actor, system_now
 from tests.support.factories import make_account
-from tests.support.pages import Browser
-from tests.support.sessions import two_factors
+from tests.support.sessions import AccountBrowser, two_factors
 
 NEW_PASSWORD = "seven crows above the harbour"
 
@@ -82,7 +81,7 @@ def run_reset_jobs(at: datetime | None = None) -> None:
         )
 
 
-def request_reset_link(browser: Browser, email: str = "aya@mizuki.example") -> str:
+def request_reset_link(browser: AccountBrowser, email: str = "aya@mizuki.example") -> str:
     """Request a password reset in *browser* and return the path in the newest email."""
     browser.post("/reset", email=email)
     run_reset_jobs()

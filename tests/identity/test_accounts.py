@@ -20,7 +20,6 @@ from portal.members.invitations.service import create_first_administrator, invit
 from portal.members.seats.service import add_seat, end_seat, grant_roles
 from tests.identity.accounts import (
     NEW_PASSWORD,
-    Browser,
     list_identity_mails,
     make_stepped_up_actor,
     request_reset_link,
@@ -29,6 +28,7 @@ from tests.identity.accounts import (
 from tests.support.actors import make_actor, system_now
 from tests.support.app import create_test_app
 from tests.support.factories import PASSWORD, make_account, make_member
+from tests.support.sessions import AccountBrowser
 
 pytestmark = pytest.mark.app(step_up=True)
 
@@ -46,7 +46,7 @@ def user(database):
 
 @pytest.fixture
 def browser(app):
-    signed_in = Browser(app)
+    signed_in = AccountBrowser(app)
     signed_in.sign_in(EMAIL, PASSWORD)
     return signed_in
 
@@ -63,7 +63,7 @@ def request_email_change(browser, email=OTHER) -> str:
 @pytest.mark.variation
 @pytest.mark.asvs("7.5.1")
 def test_email_change_is_confirmed_by_link_and_notifies_old_address(app, browser):
-    other_browser = Browser(app)
+    other_browser = AccountBrowser(app)
     other_browser.sign_in(EMAIL, PASSWORD)
     browser.get("/account/email")
     browser.post("/account/email", 422, email=OTHER)  # without step-up authentication
@@ -79,8 +79,8 @@ def test_email_change_is_confirmed_by_link_and_notifies_old_address(app, browser
     assert OTHER in browser.get("/account")
     assert (list_identity_mails()[-1].to, list_identity_mails()[-1].template) == (EMAIL, "email_changed")
     assert "/sign-in" in other_browser.where("/account")
-    Browser(app).post("/sign-in", 422, email=EMAIL, password=PASSWORD)
-    Browser(app).sign_in(OTHER, PASSWORD)
+    AccountBrowser(app).post("/sign-in", 422, email=EMAIL, password=PASSWORD)
+    AccountBrowser(app).sign_in(OTHER, PASSWORD)
     person = db.read(lambda s, _a: find_person(s, OTHER), system_now())
     assert person.email == OTHER
 
@@ -97,9 +97,9 @@ def test_only_newest_email_change_link_works_and_only_once(app, browser):
 @pytest.mark.hostile("reset")
 def test_email_change_link_works_only_for_signed_in_requester(app, browser):
     link = request_email_change(browser)
-    assert "/sign-in" in Browser(app).where(link)
+    assert "/sign-in" in AccountBrowser(app).where(link)
     make_account("eve@yamazaki.example", "Eve")
-    eve = Browser(app)
+    eve = AccountBrowser(app)
     eve.sign_in("eve@yamazaki.example", PASSWORD)
     eve.get(link, 404)
     assert eve.client.post(link, data={"csrf_token": eve.token("/account")}).status_code == 404
@@ -161,10 +161,10 @@ def test_email_change_is_rejected_if_address_was_taken_meanwhile(app, browser):
 @pytest.mark.variation
 @pytest.mark.hostile("reset")
 def test_email_change_invalidates_reset_link_sent_to_old_address(app, browser):
-    old = request_reset_link(Browser(app), EMAIL)
+    old = request_reset_link(AccountBrowser(app), EMAIL)
     browser.post(request_email_change(browser))
-    Browser(app).get(old, 404)
-    Browser(app).post("/reset", email=EMAIL)
+    AccountBrowser(app).get(old, 404)
+    AccountBrowser(app).post("/reset", email=EMAIL)
     run_reset_jobs()
     assert len(list_identity_mails("reset")) == 1
 
@@ -206,7 +206,7 @@ def test_email_change_is_rate_limited_and_requires_step_up(user):
 @pytest.mark.variation
 def test_sign_in_from_new_ip_or_browser_sends_notification(app, user):
     def sign_in_from(address, agent):
-        browser = Browser(app)
+        browser = AccountBrowser(app)
         browser.client.environ_base.update(REMOTE_ADDR=address, HTTP_USER_AGENT=agent)
         browser.sign_in(EMAIL, PASSWORD)
         return [mail.text for mail in list_identity_mails("signed_in")]
@@ -261,7 +261,7 @@ def test_account_emails_render_in_recipients_language(app, browser, user, langua
     for email in (OTHER, "ken@yamazaki.example"):
         browser.post("/account/email", email=email, password=NEW_PASSWORD)
     browser.post(_newest_link(browser))
-    request_reset_link(Browser(app), OTHER)
+    request_reset_link(AccountBrowser(app), OTHER)
     for mail in list_identity_mails():
         assert mail.subject
         assert "\n\n\n" not in mail.text, mail
@@ -305,7 +305,7 @@ def test_invitation_page_asks_existing_user_to_sign_in(user, tmp_path):
     app = create_test_app(tmp_path)
     token = db.run(create_first_administrator, system_now(), email=EMAIL, name="Aya")
     assert db.read(read_invitation, system_now(), token=token).has_account
-    assert "Sign in to accept" in Browser(app).get(f"/invitation/{token}")
+    assert "Sign in to accept" in AccountBrowser(app).get(f"/invitation/{token}")
 
 
 @pytest.mark.variation
@@ -313,7 +313,7 @@ def test_disabling_account_invalidates_email_change_link(app, browser, user):
     link = request_email_change(browser)
     db.run(accounts.disable_account, system_now(), person_id=user.id)
     db.run(accounts.enable_account, system_now(), person_id=user.id)
-    new_browser = Browser(app)
+    new_browser = AccountBrowser(app)
     new_browser.sign_in(EMAIL, PASSWORD)
     new_browser.get(link, 404)
 

@@ -1,6 +1,5 @@
 """Open forms, sessions and stored secrets keep working when the installation's secret key is rotated."""
 
-import re
 from dataclasses import replace
 
 import pytest
@@ -20,6 +19,7 @@ from portal.letters.seal.signer import load_sealer
 from portal.notifications import mailer, outbox
 from tests.support.actors import make_actor, system_now
 from tests.support.app import create_test_app
+from tests.support.client import read_token
 from tests.support.factories import make_account
 from tests.support.installations import SECRET
 
@@ -41,7 +41,7 @@ def with_secrets(app, new, also):
 @pytest.mark.integration
 def test_open_form_can_be_submitted_during_secret_rotation(app):
     page = app.test_client().get("/reset")
-    token = re.search(r'name="csrf_token"[^>]* value="([^"]+)"', page.text)[1]
+    token = read_token(page.text)
     cookie = page.headers["Set-Cookie"].partition(";")[0]
 
     def submit_form(instance):

@@ -24,19 +24,18 @@ from portal.members.seats.service import end_seat, grant_roles, list_active_seat
 from portal.privacy import purge
 from tests.identity.accounts import (
     NEW_PASSWORD,
-    Browser,
     make_staff_account,
     make_stepped_up_actor,
     request_reset_link,
     update_row,
 )
+from tests.support import html_checks
 from tests.support.actors import make_actor, system_now
 from tests.support.app import create_test_app
 from tests.support.db_snapshots import fill_or_restore
 from tests.support.factories import PASSWORD, make_account
-from tests.support.pages import PageValidator
 from tests.support.scenario import start_of_minute
-from tests.support.sessions import next_code, restore_step_up
+from tests.support.sessions import AccountBrowser, next_code, restore_step_up
 
 EMAIL = "aya@alliance.example"
 
@@ -47,7 +46,7 @@ class Scenario:
     def __init__(self, tmp_path):
         self.app = create_test_app(tmp_path)
         restore_step_up(self.app)
-        self.browser = Browser(self.app)
+        self.browser = AccountBrowser(self.app)
         admin, user, cookie = fill_or_restore(("sessions", start_of_minute()), self._create_users)
         self.admin, self.admin_seat = admin
         self.user, self.seat = user
@@ -64,9 +63,9 @@ class Scenario:
     def actor(self):
         return make_stepped_up_actor(self.admin, Role.administrator, Role.case_manager)
 
-    def copy(self) -> Browser:
+    def copy(self) -> AccountBrowser:
         """Return another browser with a working copy of the session cookie."""
-        other = Browser(self.app)
+        other = AccountBrowser(self.app)
         other.client.set_cookie("rensho", self.browser.client.get_cookie("rensho").value)
         assert EMAIL in other.get("/account")
         other.client.set_cookie("rensho", self.browser.client.get_cookie("rensho").value)
@@ -102,20 +101,20 @@ def _step_up(scenario):
 
 
 def _change_password_elsewhere(scenario):
-    other = Browser(scenario.app)
+    other = AccountBrowser(scenario.app)
     other.sign_in(EMAIL, PASSWORD)
     other.post("/account/password", page="/account", old=PASSWORD, new=NEW_PASSWORD)
 
 
 def _revoke_elsewhere(scenario, path):
-    other = Browser(scenario.app)
+    other = AccountBrowser(scenario.app)
     other.sign_in(EMAIL, PASSWORD)
     other.post(path, page="/account", password=PASSWORD)
 
 
 def _reset_password(scenario):
-    link = request_reset_link(Browser(scenario.app), EMAIL)
-    Browser(scenario.app).post(link, new=NEW_PASSWORD)
+    link = request_reset_link(AccountBrowser(scenario.app), EMAIL)
+    AccountBrowser(scenario.app).post(link, new=NEW_PASSWORD)
 
 
 EVENTS = {
@@ -206,7 +205,7 @@ def test_changing_roles_ends_session_that_chose_the_seat(account):
 def test_https_session_cookie_has_host_prefix_and_secure_attributes(database, tmp_path):
     make_account()
     app = create_test_app(tmp_path, base_url="https://portal.alliance.example")
-    browser = Browser(app)
+    browser = AccountBrowser(app)
     browser.client.environ_base["wsgi.url_scheme"] = "https"
     browser.client.environ_base["HTTP_HOST"] = "portal.alliance.example"
     referer = {"Referer": "https://portal.alliance.example/sign-in"}
@@ -249,7 +248,7 @@ def test_local_and_https_session_cookie_names_are_not_interchangeable(database, 
 
 @pytest.mark.variation
 def test_local_development_session_cookie_has_no_host_prefix(account):
-    browser = Browser(account.app)
+    browser = AccountBrowser(account.app)
     browser.sign_in(EMAIL, PASSWORD)
     assert browser.client.get_cookie("rensho") is not None
     assert browser.client.get_cookie("__Host-rensho") is None
@@ -287,7 +286,7 @@ def test_request_with_just_rotated_token_does_not_overwrite_cookie(account):
     assert (response.status_code, get_session_cookie(response)) == (303, None)
     sign_in = in_flight.client.get("/sign-in")  # The redirect target, still with the old cookie.
     assert get_session_cookie(sign_in) is None
-    PageValidator(sign_in.text)
+    html_checks.page(sign_in.text)
     account.browser.get("/account")
     assert account.browser.where("/sign-in?next=/account") == "/account"
 
@@ -373,7 +372,7 @@ def test_polling_request_does_not_reset_idle_timer(account):
 
 @pytest.mark.asvs("7.5.2")
 def test_revoking_another_session_requires_step_up(account):
-    other = Browser(account.app)
+    other = AccountBrowser(account.app)
     other.sign_in(EMAIL, PASSWORD)
     first, second = db.read(list_sessions, make_actor(person_id=account.user.id))
     assert other.client.get("/account").status_code == 200
@@ -396,7 +395,7 @@ def test_revoking_another_session_requires_step_up(account):
 
 def test_session_list_shows_browser_ip_address_and_factors(account):
     edge = "Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Safari/537.36 Edg/140.0"
-    other = Browser(account.app)
+    other = AccountBrowser(account.app)
     other.client.environ_base["HTTP_USER_AGENT"] = edge
     other.sign_in(EMAIL, PASSWORD)
     page = other.get("/account")
@@ -443,7 +442,7 @@ def test_active_session_is_not_purged(account):
 
 
 def test_administrator_signs_out_disables_and_enables_account(account):
-    admin = Browser(account.app)
+    admin = AccountBrowser(account.app)
     admin.sign_in("boss@alliance.example", PASSWORD)
     path = f"/people/{account.user.id}"
     assert path in admin.get(f"/seats/{account.seat.id}")
@@ -465,7 +464,7 @@ def test_administrator_signs_out_disables_and_enables_account(account):
 @pytest.mark.variation
 @pytest.mark.hostile("session")
 def test_user_page_offers_factor_reset_only_if_the_user_has_a_second_factor(account):
-    admin = Browser(account.app)
+    admin = AccountBrowser(account.app)
     admin.sign_in("boss@alliance.example", PASSWORD)
     path = f"/people/{account.user.id}"
     assert "Reset two-step verification" in admin.get(path)
@@ -550,7 +549,7 @@ def list_event_kinds(person) -> list[str]:
 
 @pytest.mark.variation
 def test_user_sees_own_account_events(account):
-    anonymous = Browser(account.app)
+    anonymous = AccountBrowser(account.app)
     anonymous.post("/sign-in", 422, email=EMAIL.upper(), password="wrong")
     account.run_as_admin(grant_roles, seat_id=account.seat.id, roles=[Role.counsel])
     account.browser.sign_in(EMAIL, PASSWORD)
@@ -566,7 +565,7 @@ def test_account_events_exclude_other_users_events(account):
 
 
 def test_account_events_are_purged_and_those_of_unknown_accounts_sooner(account):
-    anonymous = Browser(account.app)
+    anonymous = AccountBrowser(account.app)
     for email in (EMAIL, "nobody@alliance.example"):
         anonymous.post("/sign-in", 422, email=email, password="wrong")
 

@@ -9,17 +9,16 @@ import zipfile
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Any, Self
+from typing import Self
 
-import lxml.html
-import pyotp
 from flask import Flask
 from PIL import Image
+from werkzeug.test import TestResponse
 
 from portal.drafting.wizard import examples
 from tests.support.audit.contents import Email, read_emails
 from tests.support.audit.wishes import Wishes
-from tests.support.client import CODE_PATTERN, LINK_PATTERN
+from tests.support.client import CODE_PATTERN, LINK_PATTERN, Browser, get_text, read_authenticator
 from tests.walk.installation import Installation
 
 START = datetime.fromisoformat("2026-11-09T10:00+09:00")
@@ -38,55 +37,27 @@ class Company:
     """None if the company declines."""
 
 
-class Visitor:
-    """A browser that prefers Japanese. Any error page fails the test."""
+class JapaneseBrowser(Browser):
+    """A browser that prefers Japanese. Any error page, or page in another language, fails the test."""
 
     def __init__(self, app: Flask) -> None:
-        self.client = app.test_client()
-        self.client.environ_base["HTTP_ACCEPT_LANGUAGE"] = "ja"
+        super().__init__(app, "ja")
 
-    def open(self, path: str, **options: Any) -> Self:
-        response = self.client.open(path, follow_redirects=True, buffered=True, **options)
-        self.path, self.page = response.request.path, lxml.html.fromstring(response.text)
-        self._url = response.request.full_path
-        self.text = " ".join(" ".join(self.page.find(".//main").itertext()).split())
-        assert (response.status_code, self.page.get("lang")) == (200, "ja"), f"{path}: {self.text}"
+    def show(self, response: TestResponse) -> Self:
+        super().show(response)
+        assert (self.status, self.html.get("lang")) == (200, "ja"), self.page
         return self
 
-    def find_links(self, pattern: str) -> list[str]:
-        links = [href for href in self.page.xpath("//a/@href") if re.search(pattern, href)]
-        assert links, f"No link to {pattern} on {self.path}: {self.text}"
-        return links
-
-    def follow(self, pattern: str) -> Self:
-        return self.open(self.find_links(pattern)[0])
-
-    def submit(self, action: str = "", /, **fields: Any) -> Self:
-        """Submit, with its defaults, the first form that has *fields* and an action matching *action*."""
-        for form in self.page.xpath("//form[@method='post']"):
-            urls = [
-                url
-                for url in (form.action or self._url, *form.xpath(".//@formaction"))
-                if re.search(action, url)
-            ]
-            if urls and set(fields) <= set(form.xpath(".//@name")):
-                data: dict[str, Any] = {}
-                for name, value in form.form_values():
-                    data.setdefault(name, []).append(value)
-                return self.open(urls[0], method="POST", data=data | fields)
-        raise AssertionError(f"No form {action} with {list(fields)} on {self.path}: {self.text}")
-
-    def download(self, path: str) -> bytes:
-        response = self.client.get(path, buffered=True)
-        assert response.status_code == 200, path
-        return response.data
+    @property
+    def text(self) -> str:
+        return get_text(self.html.find(".//main"))
 
 
 class ModelCase:
     def __init__(self, installation: Installation, companies: Sequence[Company], wishes: Wishes) -> None:
         self.app, self.companies = installation.app, companies
         self._installation, self._wishes = installation, wishes
-        self.staff = Visitor(self.app)
+        self.staff = JapaneseBrowser(self.app)
 
     def read_mail(self, to: str) -> list[Email]:
         self._installation.run_worker()
@@ -100,14 +71,14 @@ class ModelCase:
         self._installation.run_worker()
         self._installation.wait(datetime.fromisoformat(f"{time_in_tokyo}+09:00") - datetime.now(START.tzinfo))
         self._installation.run_worker()
-        self.staff = Visitor(self.app).open("/sign-in").submit(email=STAFF, password=_PASSWORD)
+        self.staff = JapaneseBrowser(self.app).open("/sign-in").submit(email=STAFF, password=_PASSWORD)
         self.staff.submit(code=self._authenticator.now())
 
-    def open_link(self, company: Company) -> Visitor:
+    def open_link(self, company: Company) -> JapaneseBrowser:
         self._installation.wait(timedelta(minutes=1))
-        return Visitor(self.app).open(self._find_in_mail(company.email, LINK_PATTERN))
+        return JapaneseBrowser(self.app).open(self._find_in_mail(company.email, LINK_PATTERN))
 
-    def enter(self, company: Company, task: str = "view") -> Visitor:
+    def enter(self, company: Company, task: str = "view") -> JapaneseBrowser:
         """Open the company's newest link in a new browser, and enter the emailed code."""
         visitor = self.open_link(company).submit(task=task)
         return visitor.submit(email_code=self._find_in_mail(company.email, CODE_PATTERN))
@@ -121,8 +92,7 @@ class ModelCase:
             officer_title="代表理事",
             timezone="Asia/Tokyo",
         )
-        secret = staff.page.find_class("secret")[0].text_content()
-        self._authenticator = pyotp.TOTP(re.sub(r"[-\s]", "", secret))
+        self._authenticator = read_authenticator(staff.page)
         staff.submit(new_code=self._authenticator.now())
         staff.open("/association/edit").submit(
             name_en="Fictional Content Alliance",
@@ -142,7 +112,7 @@ class ModelCase:
         staff.submit(start="template", addressee="Example Motion Labs, Inc.", collects_works="y")
         self.campaign = "/".join(staff.path.split("/")[:3])
         brief = (examples.FOLDER / "brief.toml").read_text(encoding="utf-8")
-        staff.open(f"{self.campaign}/letters/new").submit(text=brief).follow("/exhibits/several")
+        staff.open(f"{self.campaign}/letters/new").submit(text=brief).follow_link("/exhibits/several")
         staff.submit(**{f"exhibit{n}-file": (io.BytesIO(b"%d" % n), f"{n}.txt") for n in range(1, 5)})
         self.draft = staff.path.removesuffix("/edit")
         lines = "\n".join(f"{company.name}, 法務 花子, {company.email}" for company in self.companies)
@@ -164,7 +134,7 @@ class ModelCase:
             prompt=prompt,
             captured_at="2026-11-05T07:30",
         )
-        self.staff.open(self._find_in_mail(STAFF, r"/campaigns/\w+/exhibits")).follow("/exhibit-offers/")
+        self.staff.open(self._find_in_mail(STAFF, r"/campaigns/\w+/exhibits")).follow_link("/exhibit-offers/")
         self.staff.submit(title_en="Generated image", title_ja="生成された画像")
 
     def request_signatures(self) -> None:
@@ -187,16 +157,16 @@ class ModelCase:
         """Countersign, and return the letter's path."""
         self.staff.open(self.status).submit("/issue", password=_PASSWORD)
         self._installation.run_worker()
-        return self.staff.open(self.status).find_links(r"/issues/\w+/send")[0].removesuffix("/send")
+        return self.staff.open(self.status).page.find_links(r"/issues/\w+/send")[0].removesuffix("/send")
 
     def publish(self) -> None:
         self.staff.open(self.status).submit("/publish", with_press="1")
 
-    def open_correspondence(self) -> Visitor:
+    def open_correspondence(self) -> JapaneseBrowser:
         return self.staff.open(f"{self.campaign}/correspondence")
 
     def record_response(self, at: str, summary: str, *outcomes: str) -> None:
-        self.open_correspondence().follow("/responses/new").submit(
+        self.open_correspondence().follow_link("/responses/new").submit(
             received_at=at,
             from_text="先方法務部",
             summary=summary,
@@ -204,16 +174,16 @@ class ModelCase:
             **{f"demand_{number}": outcome for number, outcome in enumerate(outcomes, start=1)},
         )
 
-    def open_next_steps(self) -> Visitor:
+    def open_next_steps(self) -> JapaneseBrowser:
         return self.staff.open(f"{self.campaign}/next")
 
     def download_draft(self, purpose: str) -> bytes:
-        staff = self.open_next_steps().follow(f"/prepared/{purpose}")
-        return staff.download(staff.find_links("as=docx")[0])
+        staff = self.open_next_steps().follow_link(f"/prepared/{purpose}")
+        return staff.download(staff.page.find_links("as=docx")[0])
 
     def export_litigation_file(self) -> dict[str, bytes]:
         task = self.open_next_steps().submit("/litigation-file").path
         self._installation.run_worker()
-        data = self.staff.download(self.staff.open(task).find_links("/file$")[0])
+        data = self.staff.download(self.staff.open(task).page.find_links("/file$")[0])
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
             return {name: archive.read(name) for name in archive.namelist()}

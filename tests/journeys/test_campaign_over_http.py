@@ -40,7 +40,7 @@ APPROVAL = {"decision": "approve", "text": "y", "mandate": "y", "naming": "publi
 
 def test_campaign_runs_over_http_from_setup_to_verified_letter(new_portal, wishes):
     app, first_invitation = new_portal
-    staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
+    staff = User(app, "sakura@alliance.example").open(first_invitation).accept_invitation()
     officer = set_up_association(staff)
     signers = [add_member(staff, email) for email in COMPANIES]
 
@@ -50,24 +50,24 @@ def test_campaign_runs_over_http_from_setup_to_verified_letter(new_portal, wishe
     vote = open_vote(staff, write_draft(staff, campaign))
     for signer in signers:
         wishes.choose(COMPANIES[signer.email][0], APPROVAL["naming"], APPROVAL["listing"])
-        signer.follow_mail("/rounds/").submit_form(**APPROVAL, password=PASSWORD)
+        signer.follow_mail("/rounds/").submit(**APPROVAL, password=PASSWORD)
         assert "Your answer has been recorded." in signer.text
-    staff.open_page(vote).submit_form(f"{vote}/close")
-    officer.follow_mail("/rounds/").submit_form(password=PASSWORD)
+    staff.open(vote).submit(f"{vote}/close")
+    officer.follow_mail("/rounds/").submit(password=PASSWORD)
 
     issue = signers[0].follow_mail("/issues/").path
-    record = json.loads(signers[0].download_file(f"{issue}/public/record.json"))
+    record = json.loads(signers[0].download(f"{issue}/public/record.json"))
     assert [entry["names"]["en"] for entry in record["signatories"]["named"]] == [
         names[0] for names in COMPANIES.values()
     ]
-    schedule = signers[0].download_file(f"{issue}/public/schedule.csv").decode()
+    schedule = signers[0].download(f"{issue}/public/schedule.csv").decode()
     assert all(title in schedule for *_, title in COMPANIES.values())
-    workbook = zipfile.ZipFile(io.BytesIO(signers[0].download_file(f"{issue}/public/schedule.xlsx")))
+    workbook = zipfile.ZipFile(io.BytesIO(signers[0].download(f"{issue}/public/schedule.xlsx")))
     assert all(
         title.encode() in workbook.read("xl/worksheets/sheet1.xml") for *_, title in COMPANIES.values()
     )
-    letter = signers[0].download_file(f"{issue}/public/letter.pdf")
-    verdict = Browser(app).open_page("/verify").submit_form(file=(io.BytesIO(letter), "letter.pdf")).text
+    letter = signers[0].download(f"{issue}/public/letter.pdf")
+    verdict = Browser(app, "en").open("/verify").submit(file=(io.BytesIO(letter), "letter.pdf")).text
     assert "is genuine" in verdict
     assert record["reference"] in verdict
 
@@ -76,28 +76,28 @@ def test_campaign_runs_over_http_from_setup_to_verified_letter(new_portal, wishe
 @pytest.mark.parametrize("new_portal", DATABASES, indirect=True)
 def test_pasted_finished_letter_is_sealed_with_each_part_in_its_place(new_portal, wishes):
     app, first_invitation = new_portal
-    staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
+    staff = User(app, "sakura@alliance.example").open(first_invitation).accept_invitation()
     officer = set_up_association(staff)
     signer = add_member(staff, "naoko@takahashi-eizo.example")
 
-    staff.open_page("/letters/new").submit_form(text=FINISHED, check_parts="y")
-    staff.submit_form(**read_text_areas(staff.response.text))
+    staff.open("/letters/new").submit(text=FINISHED, check_parts="y")
+    staff.submit(**read_text_areas(staff.response.text))
     assert 'value="Lapsed Locks Ltd"' in staff.response.text
-    staff.submit_form(**{"remove-all": "1"})
-    staff.submit_form(lines=f"Takahashi Eizo Inc., Naoko, {signer.email}")
+    staff.submit(**{"remove-all": "1"})
+    staff.submit(lines=f"Takahashi Eizo Inc., Naoko, {signer.email}")
     if staff.path.endswith("/signers"):
-        staff.press_button("Continue")
-    staff.submit_form(send="1")
+        staff.press("Continue")
+    staff.submit(send="1")
     status = staff.path
     wishes.choose("Takahashi Eizo Inc.", "public")
-    signer.open_page(f"{status}/sign").submit_form(
+    signer.open(f"{status}/sign").submit(
         decision="approve", text="y", mandate="y", naming="public", password=PASSWORD
     )
     run_worker(app)
-    officer.open_page(status).submit_form(password=PASSWORD)
+    officer.open(status).submit(password=PASSWORD)
 
     issue = staff.follow_mail("/issues/").path.removesuffix("/send")
-    text = " ".join(extract_pdf_text(staff.download_file(f"{issue}/addressee/letter.pdf")).split())
+    text = " ".join(extract_pdf_text(staff.download(f"{issue}/addressee/letter.pdf")).split())
     in_order = (
         "CONFIDENTIAL", "Canal Authority 7 Lock Street", "Re: Towpath closures", "Dear Ms Reed,",
         "Yours sincerely,", "Makoto", "Enclosure: Map of moorings", "Clerk of the Waterways Board",
@@ -110,10 +110,10 @@ def test_pasted_finished_letter_is_sealed_with_each_part_in_its_place(new_portal
 def add_member(staff: User, email: str) -> User:
     """Enter a company and return its signatory."""
     name_en, name_ja, reading, _ = COMPANIES[email]
-    staff.open_page("/members/new").submit_form(
+    staff.open("/members/new").submit(
         name_en=name_en, name_ja=name_ja, name_kana=reading, category="animation"
     )
-    staff.follow_link(r"/members/\w+/invite$").submit_form(
+    staff.follow_link(r"/members/\w+/invite$").submit(
         email=email,
         roles=["signatory", "contributor"],
         title_en="General Counsel",
@@ -126,37 +126,35 @@ def add_member(staff: User, email: str) -> User:
 
 def start_campaign(staff: User) -> str:
     """Create a campaign, ask every member to take part, and return its path."""
-    staff.open_page("/letters/new").submit_form(
-        start="template", addressee="Example Labs, Inc.", collects_works="y"
-    )
+    staff.open("/letters/new").submit(start="template", addressee="Example Labs, Inc.", collects_works="y")
     campaign = re.match(r"/campaigns/\w+", staff.path)[0]
-    staff.open_page(f"{campaign}/edit").submit_form(title_en="Fable Video 2")
-    staff.open_page(f"{campaign}/invite")
+    staff.open(f"{campaign}/edit").submit(title_en="Fable Video 2")
+    staff.open(f"{campaign}/invite")
     inputs = page(staff.response.text).iter("input")
-    staff.submit_form(members=[box.get("value") for box in inputs if box.get("name") == "members"])
+    staff.submit(members=[box.get("value") for box in inputs if box.get("name") == "members"])
     return campaign
 
 
 def submit_works(signer: User, campaign: str) -> None:
     table = f"作品名,種別,発表年\n{COMPANIES[signer.email][3]},映画,2016\n".encode("utf-8-sig")
-    signer.follow_mail("/campaigns/").submit_form(answer="join")
-    signer.open_page(f"{campaign}/works").submit_form(file=(io.BytesIO(table), "works.csv"))
-    signer.submit_form(do="replace")
-    signer.open_page(f"{campaign}/works/submit").submit_form(consent="public")
+    signer.follow_mail("/campaigns/").submit(answer="join")
+    signer.open(f"{campaign}/works").submit(file=(io.BytesIO(table), "works.csv"))
+    signer.submit(do="replace")
+    signer.open(f"{campaign}/works/submit").submit(consent="public")
     assert "1 work submitted" in signer.text
 
 
 def write_draft(staff: User, campaign: str) -> str:
     """Compose the example letter with its exhibits, and return the draft's path."""
     brief = examples.load_example_brief("brief.toml", datetime.now(UTC).date())
-    staff.open_page(f"{campaign}/letters/new").submit_form(text=brief)
+    staff.open(f"{campaign}/letters/new").submit(text=brief)
     staff.follow_link("/exhibits/several")
-    staff.submit_form(**{f"exhibit{n}-file": (io.BytesIO(b"%d" % n), f"{n}.txt") for n in range(1, 5)})
+    staff.submit(**{f"exhibit{n}-file": (io.BytesIO(b"%d" % n), f"{n}.txt") for n in range(1, 5)})
     return staff.path.removesuffix("/edit")
 
 
 def open_vote(staff: User, draft: str) -> str:
     deadline = f"{datetime.now(UTC) + timedelta(days=14):%Y-%m-%dT%H:%M}"
-    staff.open_page(f"{draft}/review").submit_form(deadline=deadline, send="1")
+    staff.open(f"{draft}/review").submit(deadline=deadline, send="1")
     assert "Letter sent for signature." in staff.text
     return staff.path

@@ -36,36 +36,34 @@ def assert_in_order(text: str, *parts: str) -> None:
 @pytest.mark.parametrize("new_portal", DATABASES, indirect=True)
 def test_image_and_parts_reach_the_personal_link_and_the_public_page(new_portal, wishes):
     app, first_invitation = new_portal
-    staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
+    staff = User(app, "sakura@alliance.example").open(first_invitation).accept_invitation()
     officer = set_up_association(staff)
-    staff.open_page("/settings/assurance").submit_form(level="standard", password=PASSWORD)
-    staff.open_page("/letters/new").submit_form(addressee="Port Authority", text=LETTER)
-    staff.submit_form(lines="Northgate Printers Guild, Sam Okafor, sam@northgate.example")
+    staff.open("/settings/assurance").submit(level="standard", password=PASSWORD)
+    staff.open("/letters/new").submit(addressee="Port Authority", text=LETTER)
+    staff.submit(lines="Northgate Printers Guild, Sam Okafor, sam@northgate.example")
     review = staff.path
     editor = review.replace("/review", "/edit").replace("/letters/", "/drafts/")
     upload = (io.BytesIO(make_image()), "fees.png")
-    staff.open_page(editor).submit_form(
-        text_en=SOURCE, image=upload, image_description="Fees", add_image="yes"
-    )
-    status = staff.open_page(review).submit_form(send="1").path
+    staff.open(editor).submit(text_en=SOURCE, image=upload, image_description="Fees", add_image="yes")
+    status = staff.open(review).submit(send="1").path
 
     sam, anonymous = User(app, "sam@northgate.example").follow_mail("/sign/"), app.test_client()
     assert_in_order(sam.text, "Without prejudice", "Please keep", "are added here", "Enclosure: Survey")
     (link_url,) = list_image_urls(sam.response)
-    image = Browser(app).download_file(link_url)
+    image = Browser(app, "en").download(link_url)
     assert image.startswith(b"\x89PNG")
     query = link_url.partition("?")[2]
     other_query = f"of={app.extensions['rensho-installation'].files.put(make_image(colour='red'))}"
     assert anonymous.get(link_url.replace(query, other_query)).status_code == 404
     sign(sam, wishes, title="Chair")
-    assert sam.download_file(f"/drafts/image?{query}") == image
+    assert sam.download(f"/drafts/image?{query}") == image
 
     officer.follow_mail("/rounds/")
     press(officer, "Countersign and issue")
     run_worker(app)
-    publish = press(staff.open_page(status), "Publish letter")
-    record = json.loads(staff.download_file(publish.replace("/publish", "/public/record.json")))
-    public = Browser(app).open_page(f"/letters/{record['reference']}")
+    publish = press(staff.open(status), "Publish letter")
+    record = json.loads(staff.download(publish.replace("/publish", "/public/record.json")))
+    public = Browser(app, "en").open(f"/letters/{record['reference']}")
     officer_name = next(iter(record["countersignatures"][0]["names"].values())).split()[-1]
     assert_in_order(public.text, "Without prejudice", "Please keep", "sincerely", officer_name, "Enclosure:")
     (public_url,) = list_image_urls(public.response)

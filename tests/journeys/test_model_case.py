@@ -16,7 +16,7 @@ from flask import template_rendered
 
 from portal.core.i18n.messages import msg
 from portal.letters.seal.signer import make_self_made_ca
-from tests.journeys.model_case import STAFF, START, Company, ModelCase, Visitor
+from tests.journeys.model_case import STAFF, START, Company, JapaneseBrowser, ModelCase
 from tests.support.audit.contents import extract_text, normalize_text
 from tests.support.audit.inventory import list_rows
 from tests.support.audit.wishes import Wishes
@@ -149,31 +149,33 @@ def _issue_letter(case: ModelCase) -> str:
         case.answer(company)
     case.wait_until("2026-11-16T08:00")
     issue = case.issue()
-    case.staff.follow("/send$").follow("/deliveries/new").submit(channel="courier")
+    case.staff.follow_link("/send$").follow_link("/deliveries/new").submit(channel="courier")
     return issue
 
 
 def _deliver_and_record_reply(case: ModelCase) -> None:
     case.wait_until("2026-11-20T08:00")
-    case.open_correspondence().follow(r"^/deliveries/\w+$").submit(
+    case.open_correspondence().follow_link(r"^/deliveries/\w+$").submit(
         at="2026-11-19T03:00", proof=(io.BytesIO(b"Received"), "受領書.txt")
     )
     case.publish()
-    case.open_correspondence().follow("/notes/new").submit(at="2026-10-20T08:30", text="非公式に申し入れた。")
+    case.open_correspondence().follow_link("/notes/new").submit(
+        at="2026-10-20T08:30", text="非公式に申し入れた。"
+    )
     case.wait_until("2026-12-04T08:00")
     case.record_response("2026-12-01T07:00", "別件の回答。", "met", "met", "met")
-    case.staff.open(case.staff.find_links("/void$")[-1]).submit(reason="案件の取り違え")
+    case.staff.open(case.staff.page.find_links("/void$")[-1]).submit(reason="案件の取り違え")
     case.record_response("2026-12-03T07:00", REPLY, "unanswered", "partly", "refused")
 
 
 def _enquire(case: ModelCase) -> None:
     case.wait_until("2026-12-07T08:00")
-    member = case.enter(UNNAMED).follow("/correspondence$")
+    member = case.enter(UNNAMED).follow_link("/correspondence$")
     assert REPLY in member.text
     assert "別件" not in member.text
     assert "非公式" not in member.text
     assert case.enter(DECLINER).client.get(member.path).status_code == 404
-    enquiry = member.follow("/inquiries/new").submit(text="当社作品の生成が続いています。").path
+    enquiry = member.follow_link("/inquiries/new").submit(text="当社作品の生成が続いています。").path
     assert sum(enquiry in mail.body for mail in case.read_mail(STAFF)) == 1
     case.staff.open(enquiry).submit("/forward").submit(answer="先方に伝えました。")
     assert "先方に伝えました。" in member.open(enquiry).text
@@ -189,7 +191,7 @@ def _miss_deadline(case: ModelCase) -> None:
 
 def _follow_up(case: ModelCase) -> str:
     case.wait_until("2026-12-21T08:00")
-    editor = case.open_next_steps().follow("/follow-up").submit(deadline="2027-01-22")
+    editor = case.open_next_steps().follow_link("/follow-up").submit(deadline="2027-01-22")
     case.draft = editor.path.removesuffix("/edit")
     assert _list_warnings(case) == []
     case.request_signatures()
@@ -198,7 +200,7 @@ def _follow_up(case: ModelCase) -> str:
             case.answer(company)
     case.wait_until("2026-12-24T08:00")
     issue = case.issue()
-    case.staff.follow("/send$").follow("/deliveries/new").submit(channel="courier")
+    case.staff.follow_link("/send$").follow_link("/deliveries/new").submit(channel="courier")
     return issue
 
 
@@ -206,9 +208,9 @@ def _collect_mandates(case: ModelCase) -> None:
     case.wait_until("2027-01-25T08:00")
     case.open_next_steps().submit("/mandate-requests")
     for company in (NAMED, DISCREET):
-        case.enter(company).follow("/mandate$").submit(title="法務部長")
+        case.enter(company).follow_link("/mandate$").submit(title="法務部長")
     case.wait_until("2027-01-27T08:00")
-    case.open_next_steps().follow("/negotiation").submit(
+    case.open_next_steps().follow_link("/negotiation").submit(
         decision="cleared", outside_counsel="三日月法律事務所", reason="対価は各社が個別に定める。"
     )
 
@@ -299,7 +301,7 @@ def _check_drafts(case: ModelCase) -> None:
 
 
 def _check_press_statement(case: ModelCase) -> None:
-    text = normalize_text(Visitor(case.app).open(f"/letters/{FIRST}/press").text)
+    text = normalize_text(JapaneseBrowser(case.app).open(f"/letters/{FIRST}/press").text)
     assert set(_DATE.findall(text)) == {
         "30September2026",
         "2026年9月30日",

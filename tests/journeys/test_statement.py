@@ -48,66 +48,66 @@ def check_pages(*users: Browser) -> None:
 
 def send_statement(staff: User) -> None:
     """Turn a new letter into a statement and send it."""
-    staff.open_page("/letters/new").submit_form(addressee="Port Authority", text=TEXT)
-    staff.submit_form(lines="\n".join(f"{signer}, {email}" for email, signer in SIGNERS.items()))
+    staff.open("/letters/new").submit(addressee="Port Authority", text=TEXT)
+    staff.submit(lines="\n".join(f"{signer}, {email}" for email, signer in SIGNERS.items()))
     review = staff.path
-    staff.open_page(re.search(r"/campaigns/\w+", staff.response.text)[0] + "/edit")
-    check_pages(staff.submit_form(statement="y"))
-    staff.open_page(review).submit_form(send="1")
+    staff.open(re.search(r"/campaigns/\w+", staff.response.text)[0] + "/edit")
+    check_pages(staff.submit(statement="y"))
+    staff.open(review).submit(send="1")
 
 
 def add_late_signer(staff: User, officer: User, late: User, issue: str, wishes: Wishes) -> None:
-    staff.open_page(f"{issue}/supplements").follow_link("/signers$").submit_form(**{"continue": "1"})
-    staff.submit_form(send="1")
+    staff.open(f"{issue}/supplements").follow_link("/signers$").submit(**{"continue": "1"})
+    staff.submit(send="1")
     status = staff.path
     sign(late.follow_mail("/sign/"), wishes, title="Director")
-    press(officer.open_page(status), "Countersign and add")
+    press(officer.open(status), "Countersign and add")
     run_worker(staff.app)
 
 
 @pytest.mark.parametrize("new_portal", DATABASES, indirect=True)
 def test_statement_is_issued_in_one_edition_then_published_and_verified(new_portal, wishes):
     app, first_invitation = new_portal
-    staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
+    staff = User(app, "sakura@alliance.example").open(first_invitation).accept_invitation()
     officer = set_up_association(staff)
-    staff.open_page("/settings/assurance").submit_form(level="standard", password=PASSWORD)
-    staff.open_page("/settings/rules").submit_form(addressee_edition="y")
+    staff.open("/settings/assurance").submit(level="standard", password=PASSWORD)
+    staff.open("/settings/rules").submit(addressee_edition="y")
     send_statement(staff)
     status = staff.path
     sam, aiko, lee = (User(app, email).follow_mail("/sign/") for email in SIGNERS)
     sign(sam, wishes, title="Chair")
-    check_pages(staff.open_page(status), sam, aiko)
+    check_pages(staff.open(status), sam, aiko)
     sign(aiko, wishes, title="Counsel", naming="unnamed")
-    press(staff.open_page(status), "Close signing now")
-    check_pages(officer.open_page(status))
+    press(staff.open(status), "Close signing now")
+    check_pages(officer.open(status))
     press(officer, "Countersign and issue")
     run_worker(app)
 
-    assert "issued but not yet published" in staff.open_page("/").text
-    assert re.search(r'class="btn"[^>]*>Publish letter', staff.open_page(status).response.text)
+    assert "issued but not yet published" in staff.open("/").text
+    assert re.search(r'class="btn"[^>]*>Publish letter', staff.open(status).response.text)
     check_pages(staff, sam.follow_mail("/sign/"))
     issue = press(staff, "Publish letter").removesuffix("/publish")
-    assert "not yet published" not in staff.open_page("/").text
+    assert "not yet published" not in staff.open("/").text
     assert staff.client.get(f"{issue}/addressee/letter.pdf").status_code == 404
     for action in ("responses/new", "prepared/regulator"):
         assert staff.client.get(f"{issue}/{action}").status_code == 409
 
-    reference = json.loads(staff.download_file(f"{issue}/public/record.json"))["reference"]
+    reference = json.loads(staff.download(f"{issue}/public/record.json"))["reference"]
     pdf = sam.follow_mail("/download/").response.data
-    assert pdf == Browser(app).download_file(f"/letters/{reference}/letter.public.pdf")
+    assert pdf == Browser(app, "en").download(f"/letters/{reference}/letter.public.pdf")
     assert ["Northgate" in (text := extract_pdf_text(pdf)), "Harbour Press" in text] == [True, False]
-    assert "is genuine" in Browser(app).open_page("/verify").submit_form(file=(io.BytesIO(pdf), "a.pdf")).text
+    assert "is genuine" in Browser(app, "en").open("/verify").submit(file=(io.BytesIO(pdf), "a.pdf")).text
     with pytest.raises(AssertionError, match="no email"):
         find_in_outbox(app.extensions["rensho-settings"].outbox_dir, sam.email, "Addressed to|[Rr]ecipient")
 
-    press(staff.open_page(issue), "Export all documents")
+    press(staff.open(issue), "Export all documents")
     run_worker(app)
-    bundle = staff.open_page(staff.path).follow_link("/file$").response.data
+    bundle = staff.open(staff.path).follow_link("/file$").response.data
     folders = {name.partition("/")[0] for name in zipfile.ZipFile(io.BytesIO(bundle)).namelist()}
     assert folders == {"README.txt", "association", "checking", "public"}
 
     add_late_signer(staff, officer, lee, issue, wishes)
-    public = Browser(app).open_page(f"/letters/{reference}")
+    public = Browser(app, "en").open(f"/letters/{reference}")
     assert "3 companies have signed" in public.text
     assert f"issued the statement {reference}" in public.response.text
-    check_pages(public, staff.open_page(status))
+    check_pages(public, staff.open(status))

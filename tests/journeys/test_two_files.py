@@ -56,27 +56,27 @@ def compact(*lines):
 def test_two_files_are_signed_issued_and_sent_without_editing(new_portal, wishes):
     app, first_invitation = new_portal
     outbox = app.extensions["rensho-settings"].outbox_dir
-    staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
+    staff = User(app, "sakura@alliance.example").open(first_invitation).accept_invitation()
     officer = set_up_association(staff)
-    staff.open_page("/association/edit").submit_form(language="ja")
-    staff.open_page("/settings/assurance").submit_form(level="standard", password=PASSWORD)
+    staff.open("/association/edit").submit(language="ja")
+    staff.open("/settings/assurance").submit(level="standard", password=PASSWORD)
 
     files = {"file": make_upload(JAPANESE, "ja.docx"), "translation_file": make_upload(ENGLISH, "en.docx")}
-    staff.open_page("/letters/new").submit_form(start="upload", **files)
-    staff.submit_form(lines="Harbour Press Ltd, Aiko Mori, aiko@harbour.example")
-    status = staff.submit_form(send="1").path
+    staff.open("/letters/new").submit(start="upload", **files)
+    staff.submit(lines="Harbour Press Ltd, Aiko Mori, aiko@harbour.example")
+    status = staff.submit(send="1").path
 
     signer = User(app, "aiko@harbour.example").follow_mail("/sign/")
     wishes.choose("Harbour Press Ltd", "public")
-    signer.submit_form(naming="public", title="Director")
+    signer.submit(naming="public", title="Director")
     run_worker(app)
-    signer.submit_form(email_code=find_in_outbox(outbox, signer.email, CODE_PATTERN))
+    signer.submit(email_code=find_in_outbox(outbox, signer.email, CODE_PATTERN))
     run_worker(app)
-    officer.open_page(status).submit_form(password=PASSWORD)
+    officer.open(status).submit(password=PASSWORD)
     run_worker(app)
     wishes.recipients.add(RECIPIENT)
-    staff.open_page(status).follow_link(r"/issues/\w+/send")
-    staff.submit_form(to=RECIPIENT, **read_text_areas(staff.response.text))
+    staff.open(status).follow_link(r"/issues/\w+/send")
+    staff.submit(to=RECIPIENT, **read_text_areas(staff.response.text))
     run_worker(app)
 
     mails = [message_from_bytes(file.read_bytes(), policy=policy.default) for file in outbox.glob("*.eml")]

@@ -28,8 +28,8 @@ from portal.signoffs.sign_on.supporters import list_all_supporters
 from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
 from tests.support.app import client_of
 from tests.support.arguments import countersigning_arguments
+from tests.support.client import hidden_fields
 from tests.support.factories import configure
-from tests.support.html_checks import hidden_fields
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS

@@ -19,7 +19,8 @@ from portal.lib.pdf.image_resize import resize_to_jpeg, resize_to_png
 from portal.lib.pdf.images import describe_image, read_image
 from portal.members.registry.paper import get_paper
 from portal.members.registry.service import get_association, set_association
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.html_checks import page, text_of
 from tests.support.images import make_image
 from tests.support.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content

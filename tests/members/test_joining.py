@@ -34,8 +34,8 @@ from tests.support.scenarios.link_signer import read_secrets
 from tests.support.scenarios.office import LETTER
 from tests.support.scenarios.signers_page import enter_signers
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import JANE, Visitor
-from tests.support.sending.review_page import click
+from tests.support.sending.link_visitor import JANE, LinkVisitor
+from tests.support.signing import click
 
 LINE = f"Acme Inc., Jane Smyth, {JANE}"
 
@@ -101,7 +101,7 @@ def test_invite_all_leaves_out_a_company_that_was_sent_a_letter(app, office, acm
 def test_only_a_correct_code_from_a_link_counts_as_joining(app, office, acme):
     invite(office, acme)
     office.send(LINE)
-    visitor = Visitor(app).press("Approve and sign", title="Counsel")
+    visitor = LinkVisitor(app).press("Approve and sign", title="Counsel")
     visitor.press("Confirm and sign", email_code="wrong")
     assert get_status(office, acme).main.state is JoinState.expired
     visitor.enter_code("Confirm and sign")
@@ -144,7 +144,7 @@ def test_used_invitation_leads_to_your_letters_but_grants_nothing(app, office, a
     token = invite(office, acme)
     join(token)
     office.send(LINE)
-    visitor = Visitor(app).open(f"/invitation/{token}")
+    visitor = LinkVisitor(app).open(f"/invitation/{token}")
     assert visitor.path == "/sign-in"
     assert "Harbour fees" not in visitor.text
     visitor.press("Email me a code", email=JANE)
@@ -158,7 +158,7 @@ def test_used_invitation_leads_to_your_letters_but_grants_nothing(app, office, a
 def test_signer_who_answers_at_once_gets_five_emails(app, office, acme):
     invite(office, acme)
     view = office.send(LINE)
-    visitor = Visitor(app).sign()
+    visitor = LinkVisitor(app).sign()
     remind(office)
     if db.read(signoffs.get_round, office.staff, round_id=view.id).state == "open":
         db.run(close_round, office.staff, round_id=view.id)
@@ -181,7 +181,7 @@ def test_signer_who_answers_at_once_gets_five_emails(app, office, acme):
         "signoffs/receipt",
         "letters/issued",
     ]
-    (link,) = visitor.open(visitor.link).page.xpath("//a[.='Text only (Word)']/@href")
+    (link,) = visitor.open(visitor.link).html.xpath("//a[.='Text only (Word)']/@href")
     assert visitor.client.get(link).data.startswith(b"PK")
     staff, word = Site(app, office).client(office.staff), f"/rounds/{view.id}/preview.pdf?as=docx"
     assert word in staff.get(f"/issues/{issue.id}").text
@@ -204,7 +204,7 @@ def test_own_correction_is_kept_for_the_next_letter(app, office, acme, name):
     letter = {"addressee": {"names": {"en": "Port"}}, "imported": import_text(LETTER, markdown=True)}
     office.letter = db.run(drafts.create_letter, office.staff, **letter)
     office.send([signer])
-    assert Visitor(app).page.xpath("//input[@name='title']/@value") == ["Head of Legal"]
+    assert LinkVisitor(app).html.xpath("//input[@name='title']/@value") == ["Head of Legal"]
 
 
 def test_replaced_contact_does_not_become_the_signer_by_joining(office, acme):
@@ -240,7 +240,7 @@ def test_new_address_is_corrected_only_if_staff_say_so(app, office, acme, is_sam
     assert [entry.key for entry in db.read(list_people, office.staff, member_id=acme)] == [JANE]
     page = click(staff, page, "Correct address and send" if is_same_person else "Send request")
     assert page.request.path == f"/rounds/{view.id}"
-    assert "Approve and sign" in Visitor(app, address).text
+    assert "Approve and sign" in LinkVisitor(app, address).text
     member = db.fetch(load_member, acme)
     if is_same_person:
         assert (member.contact_name, member.contact_title) == ("Jane Smyth", "Counsel")

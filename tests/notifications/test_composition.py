@@ -24,7 +24,7 @@ from portal.notifications.models import Message
 from portal.notifications.outbox import ATTACHMENTS_KEY, MailAttachment
 from tests.support.app import create_test_app
 from tests.support.notifications.queue import GraphBackend
-from tests.support.pages import Browser
+from tests.support.sessions import AccountBrowser
 
 AT = datetime(2026, 12, 1, tzinfo=UTC)
 BASE_URL = "https://portal.alliance.example"
@@ -244,7 +244,7 @@ def test_unavailable_attachment_store_raises_temporary_mail_error(compose, store
 
 
 def test_the_inbox_serves_the_logo_and_attachments(database, tmp_path, store):
-    browser = Browser(create_test_app(tmp_path))
+    browser = AccountBrowser(create_test_app(tmp_path))
     branding = replace(BRANDING, logo=store.put(make_logo()))
     mailer.configure_mailer(replace(mailer.get_mailer(), branding=lambda: branding, files=store))
     message_id = db.run(

@@ -18,7 +18,8 @@ from portal.notifications.failures.warning import get_mail_warning
 from portal.notifications.models import Message
 from portal.signoffs.requests import service as requests
 from portal.wiring.mail import is_email_relevant, reissue_email
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 from tests.support.servers import free_port
 
 pytestmark = pytest.mark.variation

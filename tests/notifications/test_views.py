@@ -10,7 +10,7 @@ from portal.notifications import outbox
 from portal.notifications.delivery import deliver_due
 from portal.notifications.views import linkify_text
 from tests.support.app import create_test_app
-from tests.support.pages import Browser
+from tests.support.sessions import AccountBrowser
 
 NOW = datetime.now(UTC)
 
@@ -46,7 +46,7 @@ def send(database):
 
 def test_inbox_page_shows_sanitized_sent_email(send, tmp_path):
     app = create_test_app(tmp_path)
-    browser = Browser(app)
+    browser = AccountBrowser(app)
     browser.get("/inbox")
     send(app, name="<script>alert(1)</script>")
     listing = browser.get("/inbox")

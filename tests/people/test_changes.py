@@ -26,8 +26,8 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.voiding.service import review_approvals
 from tests.support.people.changes import KANA, RIN, change, edit, entries, make_kana_contact, post_form
 from tests.support.rows import update
-from tests.support.sessions import client_for
-from tests.support.signoffs.requests import EMAIL, client_with, latest_token, send_request, start_code_session
+from tests.support.sessions import client_for, client_with
+from tests.support.signoffs.requests import EMAIL, latest_token, send_request, start_code_session
 from tests.support.worker import run_jobs
 
 

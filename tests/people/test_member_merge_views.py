@@ -13,8 +13,7 @@ from portal.members.registry.service import set_association
 from portal.members.seats.service import add_seat
 from tests.support.app import create_test_app
 from tests.support.factories import ASSOCIATION, PASSWORD, make_member
-from tests.support.pages import Browser
-from tests.support.sessions import restore_step_up
+from tests.support.sessions import AccountBrowser, restore_step_up
 
 pytestmark = pytest.mark.usefixtures("inbox")
 
@@ -38,7 +37,7 @@ def staffed_app(database, tmp_path):
 
 @pytest.fixture
 def staff(staffed_app):
-    browser = Browser(staffed_app)
+    browser = AccountBrowser(staffed_app)
     browser.sign_in("sakura@alliance.example", PASSWORD)
     return browser
 
@@ -53,7 +52,7 @@ def sign_in_manager(app, member, email="aya@mizuki.example"):
     actor = system_actor(datetime.now(UTC))
     person = db.run(create_person, actor, email=email, name="水城 彩", language="en", password=PASSWORD)
     db.run(add_seat, actor, person_id=person.id, member_id=member.id, roles=[Role.manager])
-    browser = Browser(app)
+    browser = AccountBrowser(app)
     browser.sign_in(email, PASSWORD)
     return browser
 

@@ -13,7 +13,8 @@ from portal.identity.people.service import create_person
 from portal.members.models import Seat
 from portal.privacy.data_export import export_for_person
 from portal.signoffs.emails import notify_staff
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 from tests.support.scenarios.sign_on_desk import Desk
 
 

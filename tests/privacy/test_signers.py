@@ -21,8 +21,9 @@ from portal.sending.signers import Signer
 from portal.signoffs.requests import links
 from portal.signoffs.requests import service as requests
 from tests.support.actors import anonymous_actor, make_actor
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
 from tests.support.arguments import circulation_arguments
+from tests.support.client import submit
 from tests.support.signoffs.requests import EMAIL, latest_token, open_vote, send_request, start_code_session
 
 

@@ -16,7 +16,8 @@ from portal.members.seats.service import end_seat, list_person_seats
 from portal.privacy.erasure import erase_account, preview_erasure
 from portal.privacy.retention import CONFIGURABLE_RULES
 from tests.api.scenario import create_user
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 from tests.support.rows import insert
 from tests.support.scenario import build_scenario
 

@@ -29,8 +29,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.closing import close_round
 from tests.support import html_checks
 from tests.support.actors import make_actor, system_now
-from tests.support.app import submit
-from tests.support.client import Browser
+from tests.support.client import Browser, submit
 from tests.support.factories import NON_DEMO_PASSWORD, make_demo_account
 from tests.support.rows import insert
 from tests.support.sessions import client_for
@@ -326,26 +325,26 @@ def test_demo_visitor_signs_then_countersigns_and_downloads_the_same_letter(app)
     statuses = db.read(get_join_statuses, act_as(demo.STAFF_EMAIL)).values()
     assert {status.main.state for status in statuses} == {"not_invited", "invited", "expired", "joined"}
 
-    member = Browser(app).open_page("/").press_button("Sign in as a member")
+    member = Browser(app, "en").open("/").press("Sign in as a member")
     assert "Shota Kawahara" in member.text
     to_sign, to_download = find_link(member, "Review and sign"), find_link(member, "Download")
-    assert "Approve and sign" in member.open_page(to_sign).text
+    assert "Approve and sign" in member.open(to_sign).text
     assert "Fable Video 2" in member.text
     assert 'type="password"' not in member.response.text
-    member.press_button("Approve and sign", naming="public")
+    member.press("Approve and sign", naming="public")
     assert "Your answer has been recorded." in member.text
-    assert member.download_file(to_download).startswith(b"%PDF")
+    assert member.download(to_download).startswith(b"%PDF")
 
-    visitor = member.open_page("/").press_button("Sign out")
-    visitor.press_button("Sign in as the secretary")
+    visitor = member.open("/").press("Sign out")
+    visitor.press("Sign in as the secretary")
     assert "Sakura Kumono" in visitor.text
-    visitor.open_page(find_link(visitor, "Request concerning the use of our members’ works in Fable Video 2"))
-    visitor.press_button("Close signing now")
+    visitor.open(find_link(visitor, "Request concerning the use of our members’ works in Fable Video 2"))
+    visitor.press("Close signing now")
     assert "Fable Video 2" in visitor.text
-    visitor.press_button("Countersign and issue")
+    visitor.press("Countersign and issue")
     worker.drain()
-    visitor.open_page(visitor.response.request.path)  # A browser refreshes it automatically.
-    assert visitor.download_file(find_link(visitor, "Download letter")).startswith(b"%PDF")
+    visitor.open(visitor.response.request.path)  # A browser refreshes it automatically.
+    assert visitor.download(find_link(visitor, "Download letter")).startswith(b"%PDF")
 
 
 @pytest.mark.variation

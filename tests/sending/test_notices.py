@@ -17,18 +17,18 @@ from portal.notifications.models import Message
 from portal.sending.drafts import save_signers
 from portal.sending.signers import read_signer_table
 from tests.support.app import client_of
+from tests.support.client import Page
 from tests.support.notifications.queue import enqueue_mail
 from tests.support.queued_mail import read_mail
 from tests.support.rows import execute
 from tests.support.scenarios.office import LINES
-from tests.support.scenarios.shared_draft import read_form
-from tests.support.sending.link_visitor import JANE, Visitor
+from tests.support.sending.link_visitor import JANE, LinkVisitor
 
 pytestmark = pytest.mark.variation
 
 
 def press(client, page, label, **fields):
-    url, values = read_form(page, label)
+    url, values = Page(page).read_button(label)
     return client.post(
         url if url.startswith("/") else page.request.full_path, data=values | fields, follow_redirects=True
     )
@@ -108,7 +108,7 @@ def test_preview_has_the_words_of_the_email_that_is_then_sent(app, office):
 
 def test_hand_over_passes_on_the_associations_message(app, office):
     office.send(message="By Friday, please.")
-    signer = Visitor(app).start_session().open(f"/drafts/{office.letter.id}/delegate")
+    signer = LinkVisitor(app).start_session().open(f"/drafts/{office.letter.id}/delegate")
     signer.press("Send request", name="Omar Reed", email="omar@acme.example")
     assert "By Friday, please." in read_mail("omar@acme.example")[-1]
-    assert "Message from Harbour Association" in Visitor(app, "omar@acme.example").text
+    assert "Message from Harbour Association" in LinkVisitor(app, "omar@acme.example").text

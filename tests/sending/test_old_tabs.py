@@ -8,13 +8,13 @@ import pytest
 from portal import db
 from portal.signoffs.rounds.closing import cancel_round
 from tests.support.queued_mail import find_last
-from tests.support.sending.link_visitor import JANE, Visitor
+from tests.support.sending.link_visitor import JANE, LinkVisitor
 from tests.support.sending.review_page import open_review, press
 
 
 def test_upload_that_was_confirmed_in_another_tab_leads_to_the_list(app, letter):
     letter.send()
-    jane = Visitor(app).press("Upload your works list").enter_code()
+    jane = LinkVisitor(app).press("Upload your works list").enter_code()
     jane.press("Upload", file=(io.BytesIO(b"Title\nCloud Station"), "works.csv"))
     old_tab = copy.copy(jane)
     jane.press("Submit this list")
@@ -26,7 +26,7 @@ def test_upload_that_was_confirmed_in_another_tab_leads_to_the_list(app, letter)
 
 def test_former_signer_is_told_that_someone_else_signs(app, letter):
     letter.send()
-    jane = Visitor(app).press("Ask someone else to sign").enter_code()
+    jane = LinkVisitor(app).press("Ask someone else to sign").enter_code()
     old_tab = copy.copy(jane)
     jane.press("Send request", name="Omar Diaz", email="omar@acme.example", keep_copied="y")
     old_tab.press("Send request", name="Lena Berg", email="lena@acme.example")
@@ -50,7 +50,7 @@ def test_refused_form_shows_the_text_of_a_field_that_it_no_longer_has(office_sit
 @pytest.mark.variation
 def test_answer_that_was_left_for_another_page_is_shown_once_signing_has_ended(app, letter):
     round_ = letter.send()
-    jane = Visitor(app)
+    jane = LinkVisitor(app)
     db.run(cancel_round, letter.staff, round_id=round_.id, reason="A clearer text.")
     jane.press("Upload your works list", title="Head of Rights", do="change")
     assert "Head of Rights" in jane.text.partition("Your input")[2]
@@ -58,17 +58,17 @@ def test_answer_that_was_left_for_another_page_is_shown_once_signing_has_ended(a
 
 def test_refused_answer_keeps_its_narrower_consent_after_a_visit_to_the_receipt(app, letter):
     letter.send()
-    jane = Visitor(app).press("Approve and sign", title="Counsel", naming="public")
+    jane = LinkVisitor(app).press("Approve and sign", title="Counsel", naming="public")
     jane.enter_code("Confirm and sign").open(jane.link)
     jane.press("Approve and sign", naming="unnamed", revision="sha256:older")
     assert "Your answer was not sent." in jane.text
     jane.follow("Receipt").follow("Back to letter")
-    assert jane.page.xpath("//input[@name='naming'][@checked]/@value") == ["unnamed"]
+    assert jane.html.xpath("//input[@name='naming'][@checked]/@value") == ["unnamed"]
 
 
 def test_tabs_from_before_a_hand_over_still_act_for_the_company_but_cannot_sign(app, office):
     round_ = office.send()
-    jane = Visitor(app).open("/sign-in").press("Email me a code", email=JANE)
+    jane = LinkVisitor(app).open("/sign-in").press("Email me a code", email=JANE)
     jane.press("", email_code=find_last(JANE, r"(?m)^\s*(\d[\d ]{9,12})\s*$"))
     jane.open(f"/rounds/{round_.id}/sign")
     answer, comment = copy.copy(jane), copy.copy(jane)

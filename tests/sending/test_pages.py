@@ -17,13 +17,13 @@ from tests.support.drafting.letters import FINISHED
 from tests.support.scenarios.office import LETTER, LINES
 from tests.support.scenarios.signers_page import enter_signers, submit_signers
 from tests.support.sending.review_page import open_review, press
-from tests.support.sending.secretary import Secretary
+from tests.support.sending.secretary import LetterAuthor
 from tests.support.signoffs.review_form import read_review_form
 
 
 def test_letter_is_sent_through_letter_signers_and_review_pages(office_site, office):
     staff = office.staff
-    signers = Secretary(office_site).start(303, addressee="Port Authority", text=LETTER).response.location
+    signers = LetterAuthor(office_site).start(303, addressee="Port Authority", text=LETTER).response.location
     review = enter_signers(office_site.client(staff), signers.split("/")[2], lines=LINES)
     page = office_site.get(staff, review)
     assert all(text in page for text in ("Harbour fees", "Port Authority", "株式会社青空", "keep the fees"))

@@ -32,8 +32,9 @@ from tests.support.factories import PASSWORD, configure
 from tests.support.queued_mail import find_last, read_mail
 from tests.support.scenarios.office import ACME, LETTER, add_second_staff
 from tests.support.scenarios.status_page import Status
-from tests.support.sending.link_visitor import JANE, Visitor
-from tests.support.sending.review_page import click, open_review
+from tests.support.sending.link_visitor import JANE, LinkVisitor
+from tests.support.sending.review_page import open_review
+from tests.support.signing import click
 
 KAI = "kai@acme.example"
 
@@ -94,7 +95,7 @@ def test_extension_notice_opens_invitation_and_warns_against_forwarding(app, off
     )
     assert "Deadline extended" in read_mail(JANE)[-1]
     assert "do not forward" in read_mail(JANE)[-1]
-    assert "Accept invitation" in Visitor(app).follow("Set up your account").text
+    assert "Accept invitation" in LinkVisitor(app).follow("Set up your account").text
     assert can_enrol(first)
 
 
@@ -123,7 +124,7 @@ def test_account_holder_accepts_invitation_of_another_company(app, office, vote)
     start_next_letter(office)
     office.send(f"Delta GmbH, Jane Smith, {JANE}")
     enrol(first)
-    visitor = Visitor(app)
+    visitor = LinkVisitor(app)
     assert "with your existing account" in visitor.text
     assert "Sign in to accept" in visitor.follow("Continue").text
 
@@ -175,7 +176,7 @@ def test_replaced_invitation_points_to_the_newer_email(app, office):
 def test_link_offers_handing_over_only_at_standard(app, office, level):
     configure(assurance=level)
     office.send()
-    text = Visitor(app).text
+    text = LinkVisitor(app).text
     assert ("can hand over" in text) == ("Ask someone else" in text) == (level == "standard")
 
 
@@ -255,13 +256,13 @@ def test_correction_from_status_asks_for_the_step_up_without_an_error(app, offic
 @pytest.mark.variation
 def test_link_names_its_signer_before_the_form(app, office):
     office.send()
-    before_form = Visitor(app).page.xpath("//form[@id='answer-form']/preceding-sibling::p/text()")
+    before_form = LinkVisitor(app).html.xpath("//form[@id='answer-form']/preceding-sibling::p/text()")
     assert "Only Jane Smith can sign with this link." in "".join(before_form)
 
 
 @pytest.mark.variation
 def test_link_does_not_repeat_the_company_name_in_a_panel(app, office):
     office.send()
-    text = Visitor(app).text
+    text = LinkVisitor(app).text
     assert "Wrong company name?" in text
     assert "How your company appears" not in text

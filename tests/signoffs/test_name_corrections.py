@@ -22,14 +22,14 @@ from portal.signoffs.requests.service import request_signature
 from portal.signoffs.rounds.freezing import preview_issuance
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.roll import digest_roll
+from tests.support.client import hidden_fields
 from tests.support.factories import configure
-from tests.support.html_checks import hidden_fields
 from tests.support.installations import MemoryFileStore
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS, STRICT
 from tests.support.scenarios.link_signer import Signer, get_answer, read_secrets, request_signer
 from tests.support.scenarios.offline_answers import add_user, confirm, record_answer
-from tests.support.sending.review_page import click
+from tests.support.signing import click
 from tests.support.signoffs.requests import EMAIL
 from tests.support.signoffs.rounds import add_colleague, rename_company, rename_signer, set_two_person_rule
 from tests.support.worker import run_jobs

@@ -21,7 +21,8 @@ from portal.status import filters
 from portal.status.company_table import load_all_companies
 from portal.status.last_contact import get_last_contacts
 from portal.status.progress import get_campaign_status
-from tests.support.app import create_test_app, submit
+from tests.support.app import create_test_app
+from tests.support.client import submit
 from tests.support.databases import use_sqlite_copy
 from tests.support.drafting.discussion import store_read_confirmation
 from tests.support.factories import configure

@@ -28,7 +28,7 @@ from tests.support.queued_mail import read_mail
 from tests.support.rows import execute
 from tests.support.scenarios.office import LINES, Office
 from tests.support.scenarios.status_page import ACME, AOZORA, Status
-from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, circulate
+from tests.support.sending.link_visitor import JANE, YAMADA, LinkVisitor, circulate
 
 
 def set_email_state(address, state):
@@ -78,7 +78,7 @@ def test_signer_of_two_companies_has_a_row_for_each(app, office):
 @pytest.mark.variation
 def test_companies_without_comments_come_first_while_the_draft_is_out(app, office):
     circulate(office)
-    Visitor(app).press("Add comment", comment="Say which fees.").enter_code("Confirm and send")
+    LinkVisitor(app).press("Add comment", comment="Say which fees.").enter_code("Confirm and send")
     status = Status(app, office)
     assert [status.cell(name, "Answer") for name in status.rows] == ["No comments yet", "Commented 1 comment"]
     assert list(status.open("?vote=missing").rows) == [AOZORA]
@@ -115,7 +115,7 @@ def test_email_state_is_that_of_the_latest_link_and_never_sent_for_the_test_inbo
 @pytest.mark.integration
 def test_reminder_keeps_earlier_link_and_session_and_returns_to_the_filtered_page(app, office):
     view = office.send()
-    jane = Visitor(app).start_session()
+    jane = LinkVisitor(app).start_session()
     page = jane.path
     status = Status(app, office).open("?q=jane&vote=missing").press(ACME).press(ACME)
     assert status.url.endswith("?q=jane&vote=missing")
@@ -123,13 +123,13 @@ def test_reminder_keeps_earlier_link_and_session_and_returns_to_the_filtered_pag
     assert read_mail(JANE)[-1].startswith("Reminder to review and sign")
     assert count_reminders(office, view) == 2
     assert (jane.open(page).status, jane.path, jane.open(jane.link).status) == (200, page, 200)
-    assert Visitor(app).link != jane.link
+    assert LinkVisitor(app).link != jane.link
 
 
 @pytest.mark.variation
 def test_company_that_has_answered_gets_its_link_and_no_reminder(app, office):
     view = office.send()
-    Visitor(app).sign()
+    LinkVisitor(app).sign()
     status = Status(app, office)
     assert list(status.rows) == [AOZORA, ACME]
     assert status.cell(ACME, "Answer") == "Signed"
@@ -145,7 +145,7 @@ def test_company_that_has_answered_gets_its_link_and_no_reminder(app, office):
 )
 def test_row_says_when_a_company_is_not_named_publicly(app, office, naming, note):
     office.send()
-    Visitor(app).press("Approve and sign", title="Counsel", naming=naming).enter_code("Confirm and sign")
+    LinkVisitor(app).press("Approve and sign", title="Counsel", naming=naming).enter_code("Confirm and sign")
     assert Status(app, office).text.count(note) == 1
 
 
@@ -162,7 +162,7 @@ def test_original_request_is_resent_when_the_reminder_limit_is_reached(app, offi
 def test_button_replaces_a_locked_link_with_one_email(app, office, send, subject):
     zenith, ren = "Zenith Ltd", "ren@zenith.example"
     send(office, f"ACME, Jane Smith, {JANE}\n{zenith}, Ren Ito, {ren}")
-    old = Visitor(app, ren)
+    old = LinkVisitor(app, ren)
     lock_link(ren)
     status = Status(app, office)
     assert list(status.rows) == [zenith, ACME]
@@ -170,7 +170,7 @@ def test_button_replaces_a_locked_link_with_one_email(app, office, send, subject
     assert "Link locked" not in status.press(zenith).cell(zenith, "Signer")
     assert old.open(old.link).status == 404
     assert len(read_mail(ren)) == 1
-    assert Visitor(app, ren).start_session().status == 200
+    assert LinkVisitor(app, ren).start_session().status == 200
     status.press(ACME)
     assert read_mail(JANE)[-1].startswith(subject)
 
@@ -178,12 +178,12 @@ def test_button_replaces_a_locked_link_with_one_email(app, office, send, subject
 @pytest.mark.variation
 def test_replacing_all_links_revokes_the_old_link_and_sends_a_new_one(app, office):
     circulate(office)
-    old, status = Visitor(app), Status(app, office).open("?q=jane")
+    old, status = LinkVisitor(app), Status(app, office).open("?q=jane")
     (path,) = status.rows[ACME].xpath("td//a[starts-with(., 'Change signer')]/@href")
     page = lxml.html.fromstring(status.client.get(path).text)
     status.submit(*page.xpath("//form[contains(., 'Replace all links')]"))
     assert status.url.endswith("?q=jane")
-    assert (old.open(old.link).status, Visitor(app).status) == (404, 200)
+    assert (old.open(old.link).status, LinkVisitor(app).status) == (404, 200)
 
 
 @pytest.mark.variation
@@ -191,7 +191,7 @@ def test_link_button_reports_a_former_member_and_ignores_an_external_back_url(ap
     office.send()
     status = Status(app, office)
     execute(sa.update(Member).where(Member.id == office.members[ACME]).values(left_at=office.staff.at))
-    status.page.get_element_by_id("send-link").fields["back"] = "//elsewhere.example"
+    status.html.get_element_by_id("send-link").fields["back"] = "//elsewhere.example"
     assert "Nothing was sent, because this company has left the association." in status.press(ACME).text
     assert len(read_mail(JANE)) == 1
 
@@ -203,22 +203,22 @@ def test_search_is_shown_above_25_companies_or_when_filtered(app, office, count,
     db.run(drafts.save_signers, office.staff, letter_id=office.letter.id, signers=signers)
     status = Status(app, office)
     search = "boolean(id('status')//input[@name='q'])"
-    assert (len(status.rows), status.page.xpath(search)) == (count, has_search)
-    assert status.open("?q=p7").page.xpath(search)
+    assert (len(status.rows), status.html.xpath(search)) == (count, has_search)
+    assert status.open("?q=p7").html.xpath(search)
 
 
 def test_details_are_behind_a_link_that_keeps_the_filter(app, office):
     office.send()
     status = Status(app, office).open("?q=jane")
     assert "Text hash" not in status.text
-    assert status.page.xpath("id('round-details')//@href") == [f"{status.path}?q=jane&details=1#more"]
-    assert "Text hash" in status.open("?q=jane&details=1").page.xpath("string(//details[@open])")
+    assert status.html.xpath("id('round-details')//@href") == [f"{status.path}?q=jane&details=1#more"]
+    assert "Text hash" in status.open("?q=jane&details=1").html.xpath("string(//details[@open])")
 
 
 @pytest.mark.variation
 def test_link_is_not_sent_to_a_disabled_account(app, office):
     office.send()
-    Visitor(app).start_session()
+    LinkVisitor(app).start_session()
     execute(sa.text("UPDATE person SET disabled_at = created_at WHERE email = :to").bindparams(to=JANE))
     with pytest.raises(Conflict, match="account is disabled"):
         db.run(send_link, office.staff, letter_id=office.letter.id, member_id=office.members[ACME])

@@ -20,7 +20,7 @@ from tests.support.scenario import CONSENTS
 from tests.support.scenarios.corrections import amend, confirm, propose_recipient, submit_objection
 from tests.support.scenarios.office import LINES
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import Visitor, revise
+from tests.support.sending.link_visitor import LinkVisitor, revise
 
 pytestmark = pytest.mark.integration
 
@@ -32,7 +32,7 @@ def read_answers(app, letter, view):
 
 def test_status_reports_a_signature_from_before_the_same_text_was_resent(app, letter):
     view = letter.send()
-    Visitor(app).sign()
+    LinkVisitor(app).sign()
     db.run(cancel_round, letter.staff, round_id=view.id, reason="The deadline is wrong.")
     assert read_answers(app, letter, letter.send())[0] == "Signed before resending Yet to sign again"
 
@@ -40,7 +40,7 @@ def test_status_reports_a_signature_from_before_the_same_text_was_resent(app, le
 def test_staff_and_the_receipt_report_a_signature_on_the_old_text(app, letter):
     lines = f"{LINES}\nDelta Ltd, Dan Roe, dan@delta.example"
     letter.send(lines=lines, rule="1")
-    jane, dan = Visitor(app).sign(), Visitor(app, "dan@delta.example").sign()
+    jane, dan = LinkVisitor(app).sign(), LinkVisitor(app, "dan@delta.example").sign()
     receipt = jane.path
     view = revise(letter, lines=lines, rule="1")
     assert "The letter has changed since" in jane.open(receipt).text
@@ -66,7 +66,7 @@ def test_staff_and_the_receipt_report_a_signature_on_the_old_text(app, letter):
 
 def test_listing_follows_the_last_choice_and_ends_with_signing(app, letter):
     letter.send()
-    jane = Visitor(app).press("Upload your works list").enter_code().upload()
+    jane = LinkVisitor(app).press("Upload your works list").enter_code().upload()
     jane.open(jane.link).press("Approve and sign", title="Counsel", naming="unnamed")
     view = revise(letter)
     assert "2 works are not listed." in jane.open(jane.link).text

@@ -13,7 +13,8 @@ from portal.status.exports import write_exhibits_csv
 from portal.worker import make_worker
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.formats.spreadsheet import read_works_file
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.works.sample_lists import MIST, ROCKET, make_works_scenario
 
 

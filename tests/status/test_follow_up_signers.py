@@ -12,7 +12,7 @@ from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.rounds.closing import close_round
 from tests.support.app import client_of
 from tests.support.scenarios.unticking import FOUR
-from tests.support.sending.link_visitor import JANE, YAMADA, Visitor
+from tests.support.sending.link_visitor import JANE, YAMADA, LinkVisitor
 
 pytestmark = pytest.mark.integration
 
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.integration
 def follow_up(app, office, view):
     """Have Jane sign, issue the letter, and return the Status page of its follow-up."""
     staff, installation = office.staff, app.extensions["rensho-installation"]
-    Visitor(app).sign()
+    LinkVisitor(app).sign()
     db.run(close_round, staff, round_id=view.id)
     digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
     db.run(countersign_letter, staff, round_id=view.id, **digests)
@@ -45,7 +45,9 @@ def test_status_shows_signers_who_have_no_account(app, office):
 @pytest.mark.variation
 def test_status_omits_a_company_that_declined(app, office):
     view = office.send(f"ACME, Jane Smith, {JANE}\nBoyne, Orla Byrne, orla@boyne.example", rule="1")
-    Visitor(app, "orla@boyne.example").press("Decline").press("Send answer").enter_code("Confirm and send")
+    LinkVisitor(app, "orla@boyne.example").press("Decline").press("Send answer").enter_code(
+        "Confirm and send"
+    )
     page = follow_up(app, office, view)
     assert (JANE in page, "Boyne" in page, "No signer" in page) == (True, False, False)
 
@@ -53,7 +55,9 @@ def test_status_omits_a_company_that_declined(app, office):
 @pytest.mark.variation
 def test_status_lists_only_the_companies_that_the_follow_up_asks(app, office):
     view = office.send(FOUR, rule="1")
-    Visitor(app, "dora@delta.example").press("Decline").press("Send answer").enter_code("Confirm and send")
+    LinkVisitor(app, "dora@delta.example").press("Decline").press("Send answer").enter_code(
+        "Confirm and send"
+    )
     follow_up(app, office, view)
     letter_id, _ = db.fetch(drafting.list_active_letter_ids, view.campaign_id)
     office.letter = db.fetch(drafting.load_letter, letter_id)

@@ -1,6 +1,5 @@
 """The application on the test's database, and clients that are signed in to it."""
 
-import re
 import shutil
 from datetime import UTC, datetime
 from pathlib import Path
@@ -87,8 +86,7 @@ def client_with_new_seat(app: Flask, actor: Actor) -> ValidatingClient:
         )
 
     db.run(insert_seat, actor)
-    client: ValidatingClient = client_for(app, actor.person_id, seat_id)
-    return client
+    return client_for(app, actor.person_id, seat_id)
 
 
 def client_of(app: Flask, actor: Actor) -> ValidatingClient:
@@ -96,13 +94,4 @@ def client_of(app: Flask, actor: Actor) -> ValidatingClient:
     system = system_actor(datetime.now(UTC))
     query = sa.text("SELECT id FROM seat WHERE person_id = :person AND ended_at IS NULL")
     seat_id = db.read(lambda session, _actor: session.scalar(query, {"person": actor.person_id}), system)
-    client: ValidatingClient = client_for(app, actor.person_id, seat_id)
-    return client
-
-
-def submit(client: ValidatingClient, address: str, *, on: str | None = None, **fields):
-    """POST *fields* to *address* with the CSRF token from the page *on* (default: the same URL)."""
-    html = client.get(on or address).text
-    token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', html)
-    assert token is not None, f"no form on {on or address}"
-    return client.post(address, data={"csrf_token": token.group(1), **fields})
+    return client_for(app, actor.person_id, seat_id)

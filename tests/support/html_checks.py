@@ -8,7 +8,6 @@ from collections import Counter
 from collections.abc import Iterator
 from functools import lru_cache
 from hashlib import sha256
-from html import unescape
 from typing import Any
 from xml.etree.ElementTree import Element
 
@@ -225,13 +224,3 @@ class ValidatingClient(FlaskClient):
 def read_text_areas(html: str) -> dict[str, str]:
     """Return the content of the page's text areas, by name."""
     return {area.get("name"): "".join(area.itertext()).lstrip("\r\n") for area in page(html).iter("textarea")}
-
-
-def hidden_fields(page: str) -> dict[str, str]:
-    """Return the names and values of the hidden fields in a page's forms."""
-    fields = {}
-    for tag in re.findall(r'<input[^>]*type="hidden"[^>]*>', page):
-        name, value = re.search(r'name="([^"]*)"', tag), re.search(r'value="([^"]*)"', tag)
-        if name and name[1] != "next":
-            fields[name[1]] = unescape(value[1]) if value else ""
-    return fields

@@ -1,11 +1,11 @@
-"""Create signed-in sessions and test clients without going through the sign-in pages."""
+"""Sign a test client in, with a prepared session or through the pages."""
 
 from dataclasses import replace
 from datetime import UTC, datetime
-from typing import Any
 
 import sqlalchemy as sa
 from flask import Flask
+from flask.testing import FlaskClient
 from sqlalchemy.orm import Session
 
 from portal import db
@@ -14,9 +14,12 @@ from portal.core.permissions import Permission
 from portal.identity.mfa import service as mfa
 from portal.identity.mfa import totp
 from portal.identity.models import Person, Totp
+from portal.identity.people.service import find_person
 from portal.identity.sessions import SessionGrant, open_session
 from portal.web.hooks import EXTENSION_KEY
 from portal.wiring.hooks import create_hooks
+from tests.support.client import Browser, Page, read_authenticator
+from tests.support.html_checks import ValidatingClient
 
 
 def two_factors(at: datetime) -> tuple[Factor, Factor]:
@@ -59,13 +62,48 @@ def next_code(email: str) -> str:
     return db.run(find, system_actor(datetime.now(UTC)))
 
 
-def client_for(app: Flask, person_id: str, seat_id: str | None = None) -> Any:
-    """Return a test client with the cookie of a new two-factor session."""
-    grant = start_test_session(person_id, seat_id)
+def encode_cookie(app: Flask, token: str, **values: str) -> str:
+    """Return the cookie of a browser that is signed in to the session with *token*."""
+    signer = app.session_interface.get_signing_serializer(app)
+    return str(signer.dumps({"_user_id": token, "_fresh": True, **values}))
+
+
+def client_with(app: Flask, session: SessionGrant, **values: str) -> FlaskClient:
+    """Return a test client that is signed in to *session*, and has *values* in its cookie."""
     client = app.test_client()
     with client.session_transaction() as cookie:
-        cookie["_user_id"], cookie["_fresh"] = grant.token, True
+        cookie.update(_user_id=session.token, _fresh=True, **values)
     return client
+
+
+def client_for(app: Flask, person_id: str, seat_id: str | None = None) -> FlaskClient:
+    """Return a test client with the cookie of a new two-factor session."""
+    return client_with(app, start_test_session(person_id, seat_id))
+
+
+class AccountBrowser(Browser):
+    """The browser of a user with a password, who goes through the sign-in pages. It validates every page."""
+
+    def __init__(self, app: Flask) -> None:
+        super().__init__(ValidatingClient(app))
+
+    def sign_in(self, email: str, password: str) -> None:
+        """Sign in with the password and a TOTP code, enrolling an authenticator app if necessary."""
+        person = db.fetch(find_person, email)
+        ensure_authenticator(person.id)
+        page = self.post("/sign-in", 200, email=email, password=password)
+        self.second_step(page, code=next_code(person.email))
+
+    def second_step(self, page: str, status: int = 303, **fields: str) -> str:
+        """Submit the second-factor form on *page*."""
+        form = Page(page).find_form(action="^/sign-in/second")
+        return self.post(form.url, status, **form.fill(**fields))
+
+    def set_up_second_factor(self, path: str = "/account/second-factor") -> str:
+        """Enrol an authenticator app through the setup page, and return where that leads."""
+        page = Page(self.get(path))
+        form = page.find_form("new_code").fill(new_code=read_authenticator(page).now())
+        return self.post("/account/second-factor", **form)
 
 
 def bypass_step_up(app: Flask) -> None:

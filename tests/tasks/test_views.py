@@ -16,7 +16,8 @@ from portal.worker import make_worker, make_workers
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.formats.spreadsheet import SMALL_ROWS, is_small_file, read_works_file
 from tests.support.actors import make_actor
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.html_checks import page, text_of
 from tests.support.rows import insert
 from tests.support.workbooks import build_xlsx

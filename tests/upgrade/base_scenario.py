@@ -89,9 +89,9 @@ class BaseScenario(Recorder):
 
     def submit_answer(self, signer: str, **fields: str) -> Browser:
         """Answer through the signer's latest link, and confirm with a code."""
-        browser = Browser(self.app).open_page(self.read_email(signer, LINK_PATTERN))
-        browser.submit_form(**{"decision": "approve", "title": "Director"} | fields)
-        return browser.submit_form(email_code=self.read_email(signer, CODE_PATTERN))
+        browser = Browser(self.app, "en").open(self.read_email(signer, LINK_PATTERN))
+        browser.submit(**{"decision": "approve", "title": "Director"} | fields)
+        return browser.submit(email_code=self.read_email(signer, CODE_PATTERN))
 
     def create_token(self) -> None:
         options = {"name": "Upgrade test", "valid_for": timedelta(days=30), "scopes": list(Scope)}

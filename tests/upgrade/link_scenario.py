@@ -72,7 +72,7 @@ class LinkScenario(BaseScenario):
         """Answer through the signer's latest link, confirm with a code and return the sign-off's ID."""
         browser = self.submit_answer(signer, **fields)
         if not browser.response.request.path.startswith("/signoffs/"):  # The works list is shown first.
-            browser.press_button("Confirm and sign")
+            browser.press("Confirm and sign")
         return browser.response.request.path.split("/")[2]
 
     def find_member(self, signer: str) -> members.MemberView:
@@ -80,8 +80,8 @@ class LinkScenario(BaseScenario):
         return next(member for member in companies if SIGNERS[signer].company in member.names.values())
 
     def sign_in_by_link(self, signer: str, task: str) -> Browser:
-        browser = Browser(self.app).open_page(self.read_email(signer, LINK_PATTERN)).submit_form(task=task)
-        return browser.submit_form(email_code=self.read_email(signer, CODE_PATTERN))
+        browser = Browser(self.app, "en").open(self.read_email(signer, LINK_PATTERN)).submit(task=task)
+        return browser.submit(email_code=self.read_email(signer, CODE_PATTERN))
 
     def add_exhibit(
         self, letter: drafting.LetterView, title: str, file_name: str, data: bytes, **options: Any

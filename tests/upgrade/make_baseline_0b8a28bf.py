@@ -48,10 +48,10 @@ class Scenario(LinkScenario):
         """Circulate the draft, collect a works list by link and check it against a published list."""
         db.run(sending.save_signers, self.act_as_staff(), letter_id=letter.id, signers=[SIGNERS["aoba"]])
         staff = sign_in_as_staff(self.app, self.manifest)
-        staff.open_page(f"/drafts/{letter.id}/review").submit_form(circulate="1")
+        staff.open(f"/drafts/{letter.id}/review").submit(circulate="1")
         signer = self.sign_in_by_link("aoba", "works")
-        signer.submit_form(file=(io.BytesIO(WORKS.encode()), "works.csv")).press_button("Submit this list")
-        staff.open_page(f"/campaigns/{letter.campaign_id}/works/published-list").submit_form(
+        signer.submit(file=(io.BytesIO(WORKS.encode()), "works.csv")).press("Submit this list")
+        staff.open(f"/campaigns/{letter.campaign_id}/works/published-list").submit(
             file=(io.BytesIO(PUBLISHED_LIST), "shelf.csv"),
             name="Open Shelf",
             source="shelf.example",
@@ -62,8 +62,8 @@ class Scenario(LinkScenario):
     def ask_to_sign(self, key: str, **fields: str) -> str:
         """Confirm a request through the sign-on link and return its ID."""
         signer = SIGNERS[key]
-        visitor = Browser(self.app).open_page(self.manifest["sign_on_link"])
-        visitor.submit_form(
+        visitor = Browser(self.app, "en").open(self.manifest["sign_on_link"])
+        visitor.submit(
             organisation=signer.company,
             location="Wales",
             name=signer.name,
@@ -72,7 +72,7 @@ class Scenario(LinkScenario):
             logo=(io.BytesIO(draw_image("green" if key == "elm" else "maroon")), "logo.png"),
             **fields,
         )
-        visitor.submit_form(email_code=self.read_email(key, CODE_PATTERN))
+        visitor.submit(email_code=self.read_email(key, CODE_PATTERN))
         query = sa.select(SignOnRequest.id).where(SignOnRequest.email == signer.email)
         return db.fetch(lambda session: session.scalars(query).one())
 

@@ -66,11 +66,11 @@ class Scenario(BaseScenario):
 
     def open_as_staff(self, path: str) -> Browser:
         self.run_worker()
-        return sign_in_as_staff(self.app, self.manifest).open_page(path)
+        return sign_in_as_staff(self.app, self.manifest).open(path)
 
     def send_letter(self, subject: str, signers: list[str], **fields: str) -> dict[str, str]:
         """Send a letter in English and Japanese for signature, and return its IDs."""
-        page = self.open_as_staff("/letters/new").submit_form(
+        page = self.open_as_staff("/letters/new").submit(
             start="upload",
             addressee="Harbour Commission",
             file=(io.BytesIO(ENGLISH.format(subject=subject).encode()), "letter-en.txt"),
@@ -78,7 +78,7 @@ class Scenario(BaseScenario):
             **fields,
         )
         if page.response.request.path == "/letters/new":  # The letter's parts are shown first.
-            page.press_button("Choose signers" if "Choose signers" in page.text else "Continue")
+            page.press("Choose signers" if "Choose signers" in page.text else "Continue")
         letter = self.api.read_resource(f"/drafts/{page.response.request.path.split('/')[2]}")
         body = {
             "letter_id": letter["id"],
@@ -93,25 +93,25 @@ class Scenario(BaseScenario):
         """Answer through the signer's latest link, confirm with a code and return the sign-off's ID."""
         browser = self.submit_answer(signer, **fields)
         if not browser.response.request.path.startswith("/signoffs/"):  # The works list is shown first.
-            browser.submit_form(decision="approve")
+            browser.submit(decision="approve")
         assert browser.response.request.path.startswith("/signoffs/"), browser.text
         return db.fetch(lambda session: session.scalar(sa.select(Signoff.id).order_by(Signoff.at.desc())))
 
     def issue(self, letter: dict[str, str]) -> dict[str, str]:
         """Countersign a letter that everyone has answered, and add its issue to the IDs."""
         page = self.open_as_staff(f"/rounds/{letter['round']}")
-        page.press_button("Countersign and issue", password=PASSWORD)
+        page.press("Countersign and issue", password=PASSWORD)
         self.run_worker()
         (issue,) = self.api.read_resource(f"/campaigns/{letter['campaign']}/issues")
         return letter | {"issue": issue["id"], "reference": issue["reference"]}
 
     def deliver(self, issue_id: str, query: str = "", **fields: str) -> None:
-        self.open_as_staff(f"/issues/{issue_id}/send{query}").submit_form(**EMAIL | fields)
+        self.open_as_staff(f"/issues/{issue_id}/send{query}").submit(**EMAIL | fields)
         self.run_worker()
 
     def record_reply(self, case: dict[str, str], summary: str, **fields: str) -> dict[str, str]:
         """Record a reply with a file, which holds its summary."""
-        self.open_as_staff(f"/issues/{case['issue']}/responses/new").submit_form(
+        self.open_as_staff(f"/issues/{case['issue']}/responses/new").submit(
             received_at=f"{datetime.now(UTC):%Y-%m-%dT%H:%M}",
             from_text="Harbour Commission",
             summary=summary,

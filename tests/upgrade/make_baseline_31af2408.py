@@ -40,7 +40,7 @@ class Scenario(previous.Scenario):
         before = list_signoff_ids()
         browser = self.submit_answer(signer, **fields)
         if list_signoff_ids() == before:  # The works list is shown first.
-            browser.submit_form(decision="approve")
+            browser.submit(decision="approve")
         added = list_signoff_ids() - before
         assert len(added) == 1, browser.text
         return added.pop()
@@ -89,8 +89,8 @@ class Scenario(previous.Scenario):
         """Invite two contacts. One joins and proposes another name for the company."""
         ids = [self.add_member(contact, contact_title="Director") for contact in CONTACTS.values()]
         db.run(invite_contacts, self.act_as_staff(), member_ids=ids)
-        page = Browser(self.app).open_page(self.read_email("gale", INVITATION_PATTERN))
-        page.submit_form(name_en=PROPOSED_NAME, answer="accept")
+        page = Browser(self.app, "en").open(self.read_email("gale", INVITATION_PATTERN))
+        page.submit(name_en=PROPOSED_NAME, answer="accept")
         self.manifest["contacts"] = {
             "proposed_name": PROPOSED_NAME,
             "invitation": self.read_email("heath", INVITATION_PATTERN),

@@ -22,12 +22,12 @@ class Scenario(previous.Scenario):
         self.answer("brume", naming="addressee")
         link = self.read_email("dune", LINK_PATTERN)
         page = self.open_as_staff(f"/drafts/{letter.id}/edit")
-        page.press_button("Save and continue", addressee_en=CORRECTED_NAME, **{"continue": "yes"})
+        page.press("Save and continue", addressee_en=CORRECTED_NAME, **{"continue": "yes"})
         accepted = lxml.html.fromstring(page.response.text).xpath("//*[@name='accepted']/@value")
-        page.press_button("Apply correction", hours="2", accepted=accepted, password=PASSWORD)
+        page.press("Apply correction", hours="2", accepted=accepted, password=PASSWORD)
         deadline = round_.deadline - timedelta(days=2)
-        page.open_page(f"/rounds/{round_.id}/deadline")
-        page.submit_form(deadline=f"{deadline:%FT%R}", reason="The hearing has moved.")
+        page.open(f"/rounds/{round_.id}/deadline")
+        page.submit(deadline=f"{deadline:%FT%R}", reason="The hearing has moved.")
         self.read_email("dune", "The hearing has moved")
         self.manifest["corrected_round"] = {
             "campaign": letter.campaign_id,

@@ -39,7 +39,7 @@ class Scenario(previous.Scenario):
         staff = self.act_as_staff()
         db.run(reopen_round, staff, round_id=round_.id, deadline=staff.at + timedelta(days=3))
         signer = self.sign_in_by_link("fen", "view")
-        signer.open_page(f"/rounds/{round_.id}/naming").submit_form(naming="unnamed")
+        signer.open(f"/rounds/{round_.id}/naming").submit(naming="unnamed")
         link = self.read_email("dune", LINK_PATTERN)
         self.manifest["reopened"] = {"campaign": round_.campaign_id, "round": round_.id, "unused_link": link}
 

@@ -39,7 +39,7 @@ class Scenario(previous.Scenario):
         self.answer("fen", naming="public")
         before = list_signoff_ids()
         page = self.open_as_staff(f"/rounds/{round_.id}/heard/{self.find_member('brume').id}")
-        page.submit_form(office="Director", naming="public", pasted="We agree to sign.", confirm="1")
+        page.submit(office="Director", naming="public", pasted="We agree to sign.", confirm="1")
         (self.manifest["signoffs"]["recorded"],) = list_signoff_ids() - before
         self.manifest["addressed_round"] = {
             "campaign": letter.campaign_id,
@@ -66,7 +66,7 @@ class Scenario(previous.Scenario):
         )
         round_ = self.send(self.create_letter(TEXT.format(subject="Dredging fees")).id, ["gale"])
         page = self.open_as_staff(f"/rounds/{round_.id}/signers/{member_id}")
-        page.submit_form(name="Quin Sorrel", email="quin@gale.example", cases=[], remove_seats=seat.id)
+        page.submit(name="Quin Sorrel", email="quin@gale.example", cases=[], remove_seats=seat.id)
         self.run_worker()
         (seat,) = db.read(members.list_seats, self.act_as_staff(), member_id=member_id)
         assert seat.awaits_removal

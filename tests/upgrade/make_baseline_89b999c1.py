@@ -46,14 +46,14 @@ class Scenario(previous.Scenario):
 
     def open_as_staff(self, path: str) -> Browser:
         self.clock.shift(timedelta(minutes=1))  # An authenticator's code works only once.
-        return sign_in_as_staff(self.app, self.manifest).open_page(path)
+        return sign_in_as_staff(self.app, self.manifest).open(path)
 
     def change_person(self, key: str, action: str, **fields: Any) -> None:
         """Correct or remove a person on their company's page."""
         member_id = self.find_member(key).id
         person_id = get_person_entry_id(member_id, SIGNERS[key].email)
         page = self.open_as_staff(f"/members/{member_id}/people/{action}?person={person_id}")
-        page.press_button("Save" if action == "correct" else "Remove person", **fields)
+        page.press("Save" if action == "correct" else "Remove person", **fields)
         self.run_worker()
 
     def add_companies(self) -> None:
@@ -71,9 +71,9 @@ class Scenario(previous.Scenario):
         links = {
             key: self.read_email(key, LINK_PATTERN) for key in (*CONTACTS, "colleague", "former_colleague")
         }
-        signer = Browser(self.app).open_page(links["handed_over"]).submit_form(task="delegate")
-        signer.submit_form(email_code=self.read_email("handed_over", CODE_PATTERN))
-        signer.submit_form(name=SIGNERS["president"].name, email=SIGNERS["president"].email)
+        signer = Browser(self.app, "en").open(links["handed_over"]).submit(task="delegate")
+        signer.submit(email_code=self.read_email("handed_over", CODE_PATTERN))
+        signer.submit(name=SIGNERS["president"].name, email=SIGNERS["president"].email)
         self.manifest["links"] = links | {"president": self.read_email("president", LINK_PATTERN)}
         self.manifest["copied_round"] = round_id
         db.run(
@@ -93,7 +93,7 @@ class Scenario(previous.Scenario):
         page = self.open_as_staff(f"/drafts/{letter.id}/signers")
         picked = lxml.html.fromstring(page.response.text).xpath("//input[@name='picked']/@value")
         typed_id, lawyer = self.manifest["companies"]["typed"], SIGNERS["lawyer"]
-        page.submit_form(picked=picked, **{"continue": "1"})
+        page.submit(picked=picked, **{"continue": "1"})
         signers = [
             replace(row, name=lawyer.name, email=lawyer.email) if row.member_id == typed_id else row
             for row in db.fetch(list_planned_signers, letter.id)

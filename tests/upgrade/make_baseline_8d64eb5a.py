@@ -2,7 +2,7 @@
 
 import io
 
-from client import LINK_PATTERN, FormParser
+from client import LINK_PATTERN
 from link_scenario import SIGNERS, LinkScenario, draw_image
 
 from portal import db
@@ -50,13 +50,11 @@ class Scenario(LinkScenario):
         """Open a code session, submit a works list, approve and return the sign-off's ID."""
         browser = self.sign_in_by_link(signer, "works")
         table = "title,kind,year\n青葉の灯台,film,2019\nPaper Moon,film,2021\n".encode()
-        browser.submit_form(file=(io.BytesIO(table), "works.csv"))
-        (form,) = [
-            form for form in FormParser(browser.response.text).forms if form["action"].endswith("/confirm")
-        ]
+        browser.submit(file=(io.BytesIO(table), "works.csv"))
+        form = browser.page.find_form(action="/confirm$")
         # The "Submit this list" button overrides the form's action.
-        browser.open_page(f"/rounds/{round_id}/works/confirm", method="POST", data=form["defaults"])
-        browser.submit_form(decision="approve", title="Director", naming="public")
+        browser.open(f"/rounds/{round_id}/works/confirm", method="POST", data=form.values)
+        browser.submit(decision="approve", title="Director", naming="public")
         return browser.response.request.path.split("/")[2]
 
     def issue_letter(self) -> None:

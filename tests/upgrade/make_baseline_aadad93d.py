@@ -26,7 +26,7 @@ class Scenario(previous.Scenario):
     def deliver(self) -> None:
         """Email the issued letter with its exhibit's file."""
         page = self.open_as_staff(f"/issues/{self.manifest['issue']}/send")
-        page.submit_form(to="clerk@harbour.example", note="The letter is attached.", exhibits="1")
+        page.submit(to="clerk@harbour.example", note="The letter is attached.", exhibits="1")
         self.run_worker()
         (exhibit,) = db.fetch(evidence.load_exhibits, self.manifest["campaign"])
         self.manifest["exhibit"] = {"id": exhibit.id, "title": EXHIBIT_TITLE, "sha256": exhibit.sha256}
@@ -47,7 +47,7 @@ class Scenario(previous.Scenario):
         subject = "Lighthouse dues"
         letter = self.create_letter(TEXT.format(subject=subject))
         db.run(sending.save_signers, self.act_as_staff(), letter_id=letter.id, signers=[SIGNERS["brume"]])
-        self.open_as_staff(f"/drafts/{letter.id}/review").submit_form(circulate="1")
+        self.open_as_staff(f"/drafts/{letter.id}/review").submit(circulate="1")
         self.manifest["circulated_draft"] = {
             "campaign": letter.campaign_id,
             "letter": letter.id,

@@ -29,10 +29,10 @@ class Scenario(previous.Scenario):
         """Create and circulate a letter, and collect one company's works list by link."""
         letter = self.create_letter(TEXT.format(subject=subject))
         db.run(sending.save_signers, self.act_as_staff(), letter_id=letter.id, signers=[SIGNERS[signer]])
-        self.open_as_staff(f"/drafts/{letter.id}/review").submit_form(circulate="1")
+        self.open_as_staff(f"/drafts/{letter.id}/review").submit(circulate="1")
         rows = "title,author,kind,year\n" + "".join(f"{title},Una Weir,book,2020\n" for title in titles)
         page = self.sign_in_by_link(signer, "works")
-        page.submit_form(file=(io.BytesIO(rows.encode()), "works.csv")).press_button("Submit this list")
+        page.submit(file=(io.BytesIO(rows.encode()), "works.csv")).press("Submit this list")
         return letter
 
     def start_shortened_round(self) -> None:
@@ -56,7 +56,7 @@ class Scenario(previous.Scenario):
         """Send a letter with a member's evidence and a recipient-only exhibit. The member signs unnamed."""
         letter, files = self.collect_works(subject, "chidori", [work]), self.installation.files
         captured_at = datetime.now(UTC) - timedelta(days=1)
-        self.sign_in_by_link("chidori", "evidence").submit_form(
+        self.sign_in_by_link("chidori", "evidence").submit(
             file=(io.BytesIO(draw_image("purple")), "puppet.png"),
             work=work,
             prompt="A puppet on a quay",

@@ -103,7 +103,7 @@ class Scenario(previous.Scenario):
         self.run_worker()
 
     def offer_evidence(self) -> None:
-        self.sign_in_by_link("aoba", "evidence").submit_form(
+        self.sign_in_by_link("aoba", "evidence").submit(
             file=(io.BytesIO(draw_image("teal")), "almanac.png"),
             work="Salt Meadow Almanac",
             prompt=TEXTS["prompt"],
@@ -143,9 +143,9 @@ class Scenario(previous.Scenario):
             entry_id=ids["voided"],
             reason="Wrong case.",
         )
-        signer = self.sign_in_by_link("aoba", "view").open_page(f"/campaigns/{campaign_id}/correspondence")
+        signer = self.sign_in_by_link("aoba", "view").open(f"/campaigns/{campaign_id}/correspondence")
         assert [key for key in ids if TEXTS[key] in signer.text] == ["shared"]
-        signer.open_page(f"/campaigns/{campaign_id}/mandate").submit_form(title="Director")
+        signer.open(f"/campaigns/{campaign_id}/mandate").submit(title="Director")
 
     def rename_member(self) -> None:
         member = self.find_member("brume")

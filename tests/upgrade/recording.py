@@ -21,9 +21,9 @@ BACKUP_PASSPHRASE = "seven herons wait for the morning ferry"
 
 
 def sign_in_as_staff(app: Flask, manifest: dict[str, Any]) -> Browser:
-    staff, browser = manifest["people"]["staff"], Browser(app).open_page("/sign-in")
-    browser.submit_form(email=staff["email"], password=manifest["password"])
-    return browser.submit_form(code=pyotp.TOTP(staff["totp"]).now())
+    staff, browser = manifest["people"]["staff"], Browser(app, "en").open("/sign-in")
+    browser.submit(email=staff["email"], password=manifest["password"])
+    return browser.submit(code=pyotp.TOTP(staff["totp"]).now())
 
 
 def download_files(app: Flask, manifest: dict[str, Any], folder: Path, extra: dict[str, str]) -> None:
@@ -46,9 +46,9 @@ def download_files(app: Flask, manifest: dict[str, Any], folder: Path, extra: di
         names[f"/signoffs/{signoff_id}/receipt.json"] = f"receipt.{kind}.json"
     folder.mkdir()
     for url, name in names.items():
-        (folder / name).write_bytes(browser.download_file(url))
+        (folder / name).write_bytes(browser.download(url))
     # Not listed: the proof is made against the latest checkpoint, so later downloads differ.
-    (folder / "letter.tlog-proof").write_bytes(browser.download_file(f"{issue}/public/proof"))
+    (folder / "letter.tlog-proof").write_bytes(browser.download(f"{issue}/public/proof"))
     manifest["downloads"] = names
 
 

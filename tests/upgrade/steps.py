@@ -19,29 +19,27 @@ def run_command(app: Flask, *arguments: object) -> str:
 
 def sign_in(app, baseline, who, *, with_recovery_code=False):
     person = baseline.manifest["people"][who]
-    browser = Browser(app).open_page("/sign-in")
-    browser.submit_form(email=person["email"], password=baseline.manifest["password"])
+    browser = Browser(app, "en").open("/sign-in")
+    browser.submit(email=person["email"], password=baseline.manifest["password"])
     if with_recovery_code:
-        browser.submit_form(recovery=person["recovery"])
+        browser.submit(recovery=person["recovery"])
     else:
-        browser.submit_form(code=pyotp.TOTP(person["totp"]).now())
-    assert person["name"] in browser.open_page("/account").text
+        browser.submit(code=pyotp.TOTP(person["totp"]).now())
+    assert person["name"] in browser.open("/account").text
     return browser
 
 
 def approve(app, link, signer, read_email):
-    browser = Browser(app).open_page(link).submit_form(decision="approve", title="Director", naming="public")
-    browser.submit_form(email_code=read_email(signer["email"], CODE_PATTERN))
+    browser = Browser(app, "en").open(link).submit(decision="approve", title="Director", naming="public")
+    browser.submit(email_code=read_email(signer["email"], CODE_PATTERN))
 
 
 def issue_round(app, baseline, api, campaign_id, round_id):
     """Countersign on Status, and return a function that downloads a file of the issued letter."""
     path = f"/campaigns/{campaign_id}/issues"
     earlier = {issue["id"] for issue in api.read_resource(path)}
-    staff = sign_in(app, baseline, "staff").open_page(f"/rounds/{round_id}")
-    staff.press_button(
-        "Countersign and issue", password=baseline.manifest["password"], accept_empty_annex="y"
-    )
+    staff = sign_in(app, baseline, "staff").open(f"/rounds/{round_id}")
+    staff.press("Countersign and issue", password=baseline.manifest["password"], accept_empty_annex="y")
     run_command(app, "worker", "--once")
     (issue_id,) = {issue["id"] for issue in api.read_resource(path)} - earlier
-    return lambda name: staff.download_file(f"/issues/{issue_id}/{name}")
+    return lambda name: staff.download(f"/issues/{issue_id}/{name}")

@@ -23,21 +23,21 @@ def test_open_round_with_a_recorded_answer_is_issued_and_verifies(upgraded_app, 
     named = {entry["names"]["en"] for entry in record["signatories"]["named"]}
     assert named == {signers[key]["company"] for key in ("fen", "brume", "dune")}
     upload = (io.BytesIO(download("addressee/letter.pdf")), "letter.pdf")
-    assert "is genuine" in Browser(upgraded_app).open_page("/verify").submit_form(file=upload).text
+    assert "is genuine" in Browser(upgraded_app, "en").open("/verify").submit(file=upload).text
 
 
 @pytest.mark.variation
 def test_replaced_account_reaches_only_the_letter_that_it_holds(upgraded_app, baseline):
     manifest, signer = baseline.manifest, sign_in(upgraded_app, baseline, "replaced")
     assert signer.client.get(f"/rounds/{manifest['replaced_account']['lost_round']}/sign").status_code == 403
-    signer.open_page(f"/rounds/{manifest['addressed_round']['round']}/sign")
+    signer.open(f"/rounds/{manifest['addressed_round']['round']}/sign")
     assert 'name="naming"' in signer.response.text
 
 
 @pytest.mark.variation
 def test_invited_officer_can_accept(upgraded_app, baseline, api):
     manifest = baseline.manifest
-    page = Browser(upgraded_app).open_page(manifest["officer_invitation"])
-    page.submit_form(answer="accept", password=manifest["password"])
+    page = Browser(upgraded_app, "en").open(manifest["officer_invitation"])
+    page.submit(answer="accept", password=manifest["password"])
     roles = {seat["email"]: seat["roles"] for seat in api.read_resource("/association/seats")}
     assert roles[manifest["signers"]["officer"]["email"]] == ["officer"]

@@ -27,4 +27,4 @@ def test_corrected_round_is_issued_without_the_recipient_only_signature(
         named = {entry["names"]["en"] for entry in record["signatories"]["named"]}
         assert named == {signers[key]["company"] for key in ("fen", "dune")}
         upload = (io.BytesIO(download("addressee/letter.pdf")), "letter.pdf")
-        assert "is genuine" in Browser(upgraded_app).open_page("/verify").submit_form(file=upload).text
+        assert "is genuine" in Browser(upgraded_app, "en").open("/verify").submit(file=upload).text

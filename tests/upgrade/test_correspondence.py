@@ -18,9 +18,9 @@ def test_signatory_keeps_its_access_to_replies(
     upgraded_app, baseline, read_email, access, sees_summary, gets_file
 ):
     case, signer = baseline.manifest["cases"][access], baseline.manifest["signers"]["aoba"]
-    browser = Browser(upgraded_app).open_page(case["link"]).submit_form(task="view")
-    browser.submit_form(email_code=read_email(signer["email"], CODE_PATTERN))
-    text = browser.open_page(f"/campaigns/{case['campaign']}/correspondence").text
+    browser = Browser(upgraded_app, "en").open(case["link"]).submit(task="view")
+    browser.submit(email_code=read_email(signer["email"], CODE_PATTERN))
+    text = browser.open(f"/campaigns/{case['campaign']}/correspondence").text
 
     def get_access(reply):
         response = browser.client.get(f"/responses/{reply['id']}/file", buffered=True)
@@ -36,7 +36,7 @@ def test_each_delivery_keeps_its_address_and_note(upgraded_app, baseline, api):
     emails, staff = baseline.manifest["emails"], sign_in(upgraded_app, baseline, "staff")
     deliveries = api.read_resource(f"/campaigns/{baseline.manifest['campaign']}/deliveries")
     assert [delivery["state"] for delivery in deliveries] == ["dispatched"] * 3
-    pages = [staff.open_page(f"/deliveries/{delivery['id']}").text for delivery in deliveries]
+    pages = [staff.open(f"/deliveries/{delivery['id']}").text for delivery in deliveries]
     for address, note in (("to", "note"), ("cc", "copy_note"), ("to", "further_note")):
         assert sum(emails[address] in page and emails[note] in page for page in pages) == 1
 

@@ -38,6 +38,6 @@ def test_draft_follows_a_later_change_of_signer(upgraded_app, baseline):
     changes = {"unchanged": "jon@moss.example", "handed_over": "ada@iris.example"}
     for key, email in changes.items():
         member_id = manifest["companies"][key]
-        staff.open_page(f"/members/{member_id}/people/signer?person={get_person_entry_id(member_id, email)}")
-        staff.press_button("Make signer")
+        staff.open(f"/members/{member_id}/people/signer?person={get_person_entry_id(member_id, email)}")
+        staff.press("Make signer")
     assert changes.items() <= read_draft(manifest).items()

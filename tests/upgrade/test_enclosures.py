@@ -31,7 +31,7 @@ def test_baseline_has_the_layouts_and_salts_of_release_1_0(baseline):
 def test_delivery_still_names_its_enclosed_exhibit(upgraded_app, baseline, api):
     manifest = baseline.manifest
     (delivery,) = api.read_resource(f"/campaigns/{manifest['campaign']}/deliveries")
-    page = sign_in(upgraded_app, baseline, "staff").open_page(f"/deliveries/{delivery['id']}")
+    page = sign_in(upgraded_app, baseline, "staff").open(f"/deliveries/{delivery['id']}")
     assert (
         f"Exhibits attached {manifest['reference']} Exhibit 1 {manifest['exhibit']['title']}.pdf" in page.text
     )
@@ -57,9 +57,9 @@ def test_open_round_is_issued_with_both_signatures_and_its_undated_exhibit(
 
 def test_link_to_a_circulated_draft_signs_once_the_letter_is_sent(upgraded_app, baseline, api, read_email):
     draft = baseline.manifest["circulated_draft"]
-    assert draft["subject"] in Browser(upgraded_app).open_page(draft["link"]).text
-    staff = sign_in(upgraded_app, baseline, "staff").open_page(f"/drafts/{draft['letter']}/review")
-    staff.submit_form(send="1", deadline=f"{datetime.now(UTC) + timedelta(days=14):%Y-%m-%dT%H:%M}")
+    assert draft["subject"] in Browser(upgraded_app, "en").open(draft["link"]).text
+    staff = sign_in(upgraded_app, baseline, "staff").open(f"/drafts/{draft['letter']}/review")
+    staff.submit(send="1", deadline=f"{datetime.now(UTC) + timedelta(days=14):%Y-%m-%dT%H:%M}")
     approve(upgraded_app, draft["link"], baseline.manifest["signers"]["brume"], read_email)
     (round_,) = api.read_resource(f"/campaigns/{draft['campaign']}/rounds")
     answers = api.read_resource(f"/rounds/{round_['id']}/signoffs")

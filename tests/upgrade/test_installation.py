@@ -66,7 +66,7 @@ def assert_data_intact(app, baseline):
             ignored |= {"state"}  # Its recipient-only signature has lapsed: see test_corrected_round.py.
         assert_unchanged(old, new, path, ignored)
     for url, name in baseline.manifest["downloads"].items():
-        download = staff.download_file(url)
+        download = staff.download(url)
         if name != "certificate.pdf":  # It is not frozen: see test_documents.py.
             assert download == (baseline.snapshot / "downloads" / name).read_bytes(), url
     return staff
@@ -114,9 +114,9 @@ def test_oauth_client_calendar_and_member_account_work_after_upgrade(upgraded_ap
     assert "BEGIN:VEVENT" in client.get(manifest["calendar"]).text
 
     browser = sign_in(upgraded_app, baseline, "chidori")
-    receipt = browser.download_file(f"/signoffs/{manifest['signoffs']['recorded']}/receipt.json")
+    receipt = browser.download(f"/signoffs/{manifest['signoffs']['recorded']}/receipt.json")
     assert receipt == (baseline.snapshot / "downloads" / "receipt.recorded.json").read_bytes()
-    works = browser.open_page(f"/campaigns/{manifest['open_vote']['campaign']}/works")
+    works = browser.open(f"/campaigns/{manifest['open_vote']['campaign']}/works")
     assert manifest["unsubmitted_title"] in works.text
 
 
@@ -125,7 +125,7 @@ def test_letter_of_an_earlier_release_verifies_online(upgraded_app, baseline):
     for edition in ("public", "addressee"):
         pdf = (baseline.snapshot / "downloads" / f"letter.{edition}.pdf").read_bytes()
         assert_registered(api, pdf, reference)
-        page = Browser(upgraded_app).open_page("/verify").submit_form(file=(io.BytesIO(pdf), "letter.pdf"))
+        page = Browser(upgraded_app, "en").open("/verify").submit(file=(io.BytesIO(pdf), "letter.pdf"))
         assert reference in page.text
         assert "is genuine" in page.text
 
@@ -139,9 +139,9 @@ def test_pending_work_and_open_vote_are_completed_after_upgrade(upgraded_app, ba
 
     signer = sign_in(app, baseline, "brume", with_recovery_code=True)
     consents = {"text": "y", "mandate": "y", "naming": "public", "listing": "public", "corrections": "y"}
-    signer.open_page(f"{round_path}/sign").submit_form(decision="approve", password=password, **consents)
+    signer.open(f"{round_path}/sign").submit(decision="approve", password=password, **consents)
     assert api.send_request("POST", f"{round_path}/close").get_json()["state"] == "carried"
-    sign_in(app, baseline, "officer").open_page(f"{round_path}/countersign").submit_form(password=password)
+    sign_in(app, baseline, "officer").open(f"{round_path}/countersign").submit(password=password)
     run_command(app, "worker", "--once")
 
     (issue,) = api.read_resource(f"/campaigns/{vote['campaign']}/issues")
@@ -154,7 +154,7 @@ def test_pending_work_and_open_vote_are_completed_after_upgrade(upgraded_app, ba
     mails = [message_from_bytes(path.read_bytes()) for path in (tmp_path / "data" / "outbox").glob("*.eml")]
     assert manifest["pending_recipient"] in [mail["To"] for mail in mails]
     staff = sign_in(app, baseline, "staff")
-    with zipfile.ZipFile(io.BytesIO(staff.download_file(f"/work/{manifest['pending_task']}/file"))) as bundle:
+    with zipfile.ZipFile(io.BytesIO(staff.download(f"/work/{manifest['pending_task']}/file"))) as bundle:
         assert "association/certificate.pdf" in bundle.namelist()
 
 
@@ -168,9 +168,9 @@ def test_backup_of_an_earlier_release_restores_into_sqlite_and_its_pages_open(op
     if seat := db.fetch(lambda session: session.execute(MEMBER_SEAT).first()):
         assert_pages_open(client_for(app, seat.person_id, seat.id), ["/"])
     if links := re.findall(LINK_PATTERN, json.dumps(baseline.manifest)):
-        signer = Browser(app).open_page(links[0]).submit_form(task="view")
+        signer = Browser(app, "en").open(links[0]).submit(task="view")
         app.extensions["rensho-worker"]().drain()
-        signer.submit_form(email_code=find_in_outbox(tmp_path / "data" / "outbox", "", CODE_PATTERN))
+        signer.submit(email_code=find_in_outbox(tmp_path / "data" / "outbox", "", CODE_PATTERN))
         assert_pages_open(signer.client, [signer.response.request.full_path])
         for link in links[1:]:
             if app.test_client().get(link).status_code != 404:  # Staff ended some of them.

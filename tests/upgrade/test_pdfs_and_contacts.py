@@ -12,24 +12,24 @@ pytestmark = [pytest.mark.integration, pytest.mark.parametrize("baseline", ["31a
 
 def test_sealed_finished_pdf_verifies_after_upgrade(upgraded_app, baseline):
     pdf = (baseline.snapshot / "downloads" / "finished.pdf").read_bytes()
-    page = Browser(upgraded_app).open_page("/verify").submit_form(file=(io.BytesIO(pdf), "letter.pdf"))
+    page = Browser(upgraded_app, "en").open("/verify").submit(file=(io.BytesIO(pdf), "letter.pdf"))
     assert "is genuine" in page.text
 
 
 def test_open_finished_pdf_is_sealed_unchanged_after_upgrade(upgraded_app, baseline, api, read_email):
     manifest, letter = baseline.manifest, baseline.manifest["open_pdf"]
     approve(upgraded_app, letter["unused_link"], manifest["signers"]["dune"], read_email)
-    staff = sign_in(upgraded_app, baseline, "staff").open_page(f"/rounds/{letter['round']}")
-    staff.press_button("Countersign and issue", password=manifest["password"])
+    staff = sign_in(upgraded_app, baseline, "staff").open(f"/rounds/{letter['round']}")
+    staff.press("Countersign and issue", password=manifest["password"])
     run_command(upgraded_app, "worker", "--once")
 
     (issue,) = api.read_resource(f"/campaigns/{letter['campaign']}/issues")
     approved = upgraded_app.extensions["rensho-installation"].files.get(letter["file"])
-    assert staff.download_file(f"/issues/{issue['id']}/addressee/letter.pdf").startswith(approved)
+    assert staff.download(f"/issues/{issue['id']}/addressee/letter.pdf").startswith(approved)
 
 
 def test_invited_contact_joins_after_upgrade(upgraded_app, baseline, api):
-    page = Browser(upgraded_app).open_page(baseline.manifest["contacts"]["invitation"])
-    page.submit_form(contact_title="Head of Rights", answer="accept")
+    page = Browser(upgraded_app, "en").open(baseline.manifest["contacts"]["invitation"])
+    page.submit(contact_title="Head of Rights", answer="accept")
     titles = {member["contact_email"]: member["contact_title"] for member in api.read_resource("/members")}
     assert titles["rowan@heath.example"] == "Head of Rights"

@@ -26,8 +26,8 @@ def test_ended_links_stay_ended_and_copies_stay_copies(upgraded_app, baseline):
     links, client = baseline.manifest["links"], upgraded_app.test_client()
     live = {key for key, link in links.items() if client.get(link, follow_redirects=True).status_code == 200}
     assert live == {"handed_over", "president", "unchanged", "colleague", "typed"}
-    assert "Its signer is Eve Moss" in Browser(upgraded_app).open_page(links["colleague"]).text
-    assert "Its signer is Ines Vale" in Browser(upgraded_app).open_page(links["handed_over"]).text
+    assert "Its signer is Eve Moss" in Browser(upgraded_app, "en").open(links["colleague"]).text
+    assert "Its signer is Ines Vale" in Browser(upgraded_app, "en").open(links["handed_over"]).text
 
 
 def test_person_who_took_over_signs_after_upgrade(upgraded_app, baseline, api, read_email):

@@ -37,12 +37,12 @@ def test_baseline_has_the_schema_layouts_and_features_of_release_0_2(baseline):
 
 def test_link_to_an_issued_letter_gives_the_same_receipt_after_upgrade(upgraded_app, baseline, read_email):
     manifest = baseline.manifest
-    signer = Browser(upgraded_app).open_page(manifest["issued_link"]).submit_form(task="view")
-    signer.submit_form(email_code=read_email(manifest["signers"]["aoba"]["email"], CODE_PATTERN))
+    signer = Browser(upgraded_app, "en").open(manifest["issued_link"]).submit(task="view")
+    signer.submit(email_code=read_email(manifest["signers"]["aoba"]["email"], CODE_PATTERN))
     receipt = f"/signoffs/{manifest['signoffs']['approve']}/receipt"
     stored = (baseline.snapshot / "downloads" / "receipt.approve.json").read_bytes()
-    assert signer.download_file(f"{receipt}.json") == stored
-    assert signer.download_file(f"{receipt}.pdf").startswith(b"%PDF-")
+    assert signer.download(f"{receipt}.json") == stored
+    assert signer.download(f"{receipt}.pdf").startswith(b"%PDF-")
 
 
 @pytest.mark.integration
@@ -56,8 +56,8 @@ def test_open_vote_is_signed_by_link_and_issued_with_the_stored_seal_after_upgra
     assert [answer["decision"] for answer in api.read_resource(f"{round_path}/signoffs")] == ["approve"] * 2
     assert api.send_request("POST", f"{round_path}/close").get_json()["state"] == "carried"
 
-    staff = sign_in(upgraded_app, baseline, "staff").open_page(f"{round_path}/countersign")
-    staff.submit_form(f"{round_path}/issue", password=manifest["password"], accept_empty_annex="y")
+    staff = sign_in(upgraded_app, baseline, "staff").open(f"{round_path}/countersign")
+    staff.submit(f"{round_path}/issue", password=manifest["password"], accept_empty_annex="y")
     run_command(upgraded_app, "worker", "--once")
 
     (issue,) = api.read_resource(f"/campaigns/{vote['campaign']}/issues")
@@ -67,7 +67,7 @@ def test_open_vote_is_signed_by_link_and_issued_with_the_stored_seal_after_upgra
     letter.write_bytes(api.send_request("GET", f"/issues/{issue['id']}/editions/public").data)
     record = json.loads(SealedPdf(letter.read_bytes()).embedded_files()["record.public.json"])
     assert record["layout"] == 5, "The letter is issued in the layout that its signers previewed."
-    proof.write_bytes(staff.download_file(f"/issues/{issue['id']}/public/proof"))
+    proof.write_bytes(staff.download(f"/issues/{issue['id']}/public/proof"))
     assert_registered(api, letter.read_bytes(), issue["reference"])
     keys = ("--key", downloads / "log.vkey", "--cert", downloads / "uploaded-seal.pem")
     output = run_command(upgraded_app, "verify", "--offline", *keys, "--proof", proof, letter)
@@ -81,7 +81,7 @@ def test_link_from_an_earlier_round_opens_and_signs_the_current_round_after_upgr
     first, second = vote["links"]
     assert first != second
     for link in (first, second):
-        assert vote["text"] in Browser(upgraded_app).open_page(link).text
+        assert vote["text"] in Browser(upgraded_app, "en").open(link).text
     approve(upgraded_app, first, baseline.manifest["signers"]["chidori"], read_email)
     answers = api.read_resource(f"/rounds/{vote['round']}/signoffs")
     assert [answer["member_id"] for answer in answers if answer["decision"] == "approve"] == [vote["member"]]
@@ -93,26 +93,24 @@ def test_replacing_a_signer_after_upgrade_revokes_the_links_of_both_rounds(
 ):
     vote, client = baseline.manifest["revised_vote"], upgraded_app.test_client()
     assert [client.get(link).status_code for link in vote["links"]] == [200, 200]
-    staff = sign_in(upgraded_app, baseline, "staff").open_page(
-        f"/rounds/{vote['round']}/signers/{vote['member']}"
-    )
-    staff.submit_form(name="Noah Kim", email="noah@chidori.example")
+    staff = sign_in(upgraded_app, baseline, "staff").open(f"/rounds/{vote['round']}/signers/{vote['member']}")
+    staff.submit(name="Noah Kim", email="noah@chidori.example")
     assert [client.get(link).status_code for link in vote["links"]] == [404, 404]
     new_link = read_email("noah@chidori.example", LINK_PATTERN)
-    assert vote["text"] in Browser(upgraded_app).open_page(new_link).text
+    assert vote["text"] in Browser(upgraded_app, "en").open(new_link).text
 
 
 @pytest.mark.integration
 def test_draft_is_sent_to_its_saved_signers_after_upgrade(upgraded_app, baseline, api, read_email):
     draft = baseline.manifest["draft"]
     signers = [baseline.manifest["signers"][key] for key in draft["signers"]]
-    staff = sign_in(upgraded_app, baseline, "staff").open_page(f"/drafts/{draft['letter']}/review")
-    staff.submit_form(send="1", deadline=f"{datetime.now(UTC) + timedelta(days=14):%Y-%m-%dT%H:%M}")
+    staff = sign_in(upgraded_app, baseline, "staff").open(f"/drafts/{draft['letter']}/review")
+    staff.submit(send="1", deadline=f"{datetime.now(UTC) + timedelta(days=14):%Y-%m-%dT%H:%M}")
 
     (vote,) = api.read_resource(f"/campaigns/{draft['campaign']}/rounds")
     companies = [line["names"]["en"] for line in api.read_resource(f"/rounds/{vote['id']}/signoffs")]
     assert sorted(companies) == [signer["company"] for signer in signers]
     for signer in signers:
-        page = Browser(upgraded_app).open_page(read_email(signer["email"], LINK_PATTERN)).text
+        page = Browser(upgraded_app, "en").open(read_email(signer["email"], LINK_PATTERN)).text
         assert signer["name"] in page
         assert draft["subject"] in page

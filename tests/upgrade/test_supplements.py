@@ -27,14 +27,14 @@ def test_baseline_has_the_layouts_and_the_delivery_of_release_0_3(baseline):
 def test_sealed_supplement_verifies_and_open_one_is_completed_after_upgrade(
     upgraded_app, baseline, api, read_email
 ):
-    manifest, visitor = baseline.manifest, Browser(upgraded_app)
+    manifest, visitor = baseline.manifest, Browser(upgraded_app, "en")
     signers, supplement = manifest["signers"], manifest["open_supplement"]
     sealed = io.BytesIO((baseline.snapshot / "downloads" / "supplement.pdf").read_bytes())
-    assert "is genuine" in visitor.open_page("/verify").submit_form(file=(sealed, "supplement.pdf")).text
-    signer = Browser(upgraded_app).open_page(manifest["sealed_supplement"]["link"]).submit_form(task="view")
-    signer.submit_form(email_code=read_email(signers["chidori"]["email"], CODE_PATTERN))
+    assert "is genuine" in visitor.open("/verify").submit(file=(sealed, "supplement.pdf")).text
+    signer = Browser(upgraded_app, "en").open(manifest["sealed_supplement"]["link"]).submit(task="view")
+    signer.submit(email_code=read_email(signers["chidori"]["email"], CODE_PATTERN))
     assert signers["chidori"]["company"] in signer.text
-    assert "Open to readers." in visitor.open_page(manifest["sign_on_link"]).text
+    assert "Open to readers." in visitor.open(manifest["sign_on_link"]).text
 
     approve(upgraded_app, supplement["unused_link"], signers["dune"], read_email)
     api.send_request(
@@ -42,9 +42,9 @@ def test_sealed_supplement_verifies_and_open_one_is_completed_after_upgrade(
         f"/drafts/{manifest['letter']}/sign-on-requests/accept",
         json={"request_ids": [supplement["request"]]},
     )
-    staff = sign_in(upgraded_app, baseline, "staff").open_page(f"/rounds/{supplement['round']}")
-    staff.press_button("Countersign and add", password=manifest["password"])
+    staff = sign_in(upgraded_app, baseline, "staff").open(f"/rounds/{supplement['round']}")
+    staff.press("Countersign and add", password=manifest["password"])
     run_command(upgraded_app, "worker", "--once")
 
-    page = visitor.open_page(f"/letters/{manifest['reference']}").text
+    page = visitor.open(f"/letters/{manifest['reference']}").text
     assert {key for key, signer in signers.items() if signer["company"] not in page} == {"brume"}

@@ -27,7 +27,7 @@ def test_sealed_letter_with_withheld_exhibits_verifies(upgraded_app, baseline, a
     letter = baseline.manifest["sealed_exhibits"]
     for edition in ("public", "addressee"):
         pdf = api.send_request("GET", f"/issues/{letter['issue']}/editions/{edition}").data
-        page = Browser(upgraded_app).open_page("/verify").submit_form(file=(io.BytesIO(pdf), "letter.pdf"))
+        page = Browser(upgraded_app, "en").open("/verify").submit(file=(io.BytesIO(pdf), "letter.pdf"))
         assert letter["reference"] in page.text
         assert "is genuine" in page.text
 
@@ -48,9 +48,9 @@ def test_open_round_is_issued_without_its_withheld_exhibits(baseline, finish_rou
 @pytest.mark.integration
 def test_open_rounds_link_gives_no_hash_of_a_withheld_exhibit(upgraded_app, baseline):
     letter = baseline.manifest["open_exhibits"]
-    browser = Browser(upgraded_app).open_page(letter["unused_link"])
+    browser = Browser(upgraded_app, "en").open(letter["unused_link"])
     page = browser.text
-    pdf = strip_whitespace(extract_pdf_text(browser.download_file(f"{letter['unused_link']}/preview.pdf")))
+    pdf = strip_whitespace(extract_pdf_text(browser.download(f"{letter['unused_link']}/preview.pdf")))
     assert "Printed only where" in page
     for exhibit in letter["exhibits"].values():
         assert f"Exhibit{exhibit['number']}isnotreproduced" in pdf

@@ -16,17 +16,17 @@ def test_each_reader_sees_the_same_texts_after_upgrade(upgraded_app, baseline, r
     chronology = f"/campaigns/{manifest['campaign']}/correspondence"
 
     def find_texts(browser, path):
-        page = browser.open_page(path).text
+        page = browser.open(path).text
         return {key for key, text in manifest["texts"].items() if text in page}
 
-    signer = Browser(upgraded_app).open_page(manifest["link"]).submit_form(task="view")
-    signer.submit_form(email_code=read_email(manifest["signers"]["aoba"]["email"], CODE_PATTERN))
+    signer = Browser(upgraded_app, "en").open(manifest["link"]).submit(task="view")
+    signer.submit(email_code=read_email(manifest["signers"]["aoba"]["email"], CODE_PATTERN))
     assert find_texts(signer, chronology) == {"shared"}
     assert "Chidori" not in signer.text
     staff = sign_in(upgraded_app, baseline, "staff")
     assert find_texts(staff, chronology) >= {"shared", "hidden", "note"}
-    assert find_texts(Browser(upgraded_app), f"/letters/{manifest['reference']}/press") == {"press"}
-    staff.open_page(f"/campaigns/{manifest['campaign']}/texts").press_button("Keep and share")
+    assert find_texts(Browser(upgraded_app, "en"), f"/letters/{manifest['reference']}/press") == {"press"}
+    staff.open(f"/campaigns/{manifest['campaign']}/texts").press("Keep and share")
     assert find_texts(signer, chronology) == {"shared", "hidden"}
 
 
@@ -39,13 +39,13 @@ def test_unnamed_signer_stays_unnamed_in_a_letter_issued_after_upgrade(
     staff, status = sign_in(upgraded_app, baseline, "staff"), f"/rounds/{round_['round']}"
     if key == "paused_round":
         deadline = f"{datetime.now(UTC) + timedelta(days=7):%Y-%m-%dT%H:%M}"
-        staff.open_page(f"{status}/deadline").submit_form(deadline=deadline, reason="A holiday.")
+        staff.open(f"{status}/deadline").submit(deadline=deadline, reason="A holiday.")
     approve(upgraded_app, round_["unused_link"], manifest["signers"]["dune"], read_email)
-    staff.open_page(status).press_button("Countersign and issue", password=manifest["password"])
+    staff.open(status).press("Countersign and issue", password=manifest["password"])
     run_command(upgraded_app, "worker", "--once")
 
     (issue,) = api.read_resource(f"/campaigns/{round_['campaign']}/issues")
-    record = staff.download_file(f"/issues/{issue['id']}/addressee/record.json").decode()
+    record = staff.download(f"/issues/{issue['id']}/addressee/record.json").decode()
     assert json.loads(record)["layout"] == 7
     assert "Dune Radio" in record
     assert "Chidori" not in record

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 from random import Random
 
 from tests.walk import goals
-from tests.walk.browser import Browser, Offer, Page
+from tests.walk.browser import Offer, OfferBrowser, Page
 from tests.walk.filling import Entry, Filler, Pick
 from tests.walk.goals import Goal
 from tests.walk.installation import Installation, Mail
@@ -42,7 +42,7 @@ class Tab:
     """An open page, and what was entered on the way to it but has not taken effect yet."""
 
     person: Person
-    browser: Browser
+    browser: OfferBrowser
     goal: Goal
     mail: Mail | None = None
     """The email through which the person came."""
@@ -110,7 +110,7 @@ class Actors:
 
     def _set_up(self) -> Iterator[Step]:
         secretary = self.cast.add(Role.secretary)
-        secretary.browser = Browser(self.installation.app)
+        secretary.browser = OfferBrowser(self.installation.app)
         for step in self._visit(
             Tab(secretary, secretary.browser, goals.SET_UP), self.installation.print_setup_link()
         ):
@@ -120,7 +120,7 @@ class Actors:
             settings = step.result.find_link("//nav//a[.='Settings']")
             yield from self._visit(Tab(secretary, secretary.browser, goals.INVITE_OFFICER), settings)
             officer = self.cast[-1]
-            officer.browser = Browser(self.installation.app)
+            officer.browser = OfferBrowser(self.installation.app)
             yield from self._visit(Tab(officer, officer.browser, goals.SET_UP), officer.inbox[-1].links[0])
         yield from self._visit(Tab(secretary, secretary.browser, goals.START), self._home)
 
@@ -184,7 +184,9 @@ class Actors:
         companies = self.cast.list_unasked_companies(OUTSIDERS) if goal is goals.ASK else sorted(unsigned)
         if self._sign_on_link and companies:
             visitor = self.cast.add(Role.visitor, companies[0])
-            yield from self._visit(Tab(visitor, Browser(self.installation.app), goal), self._sign_on_link)
+            yield from self._visit(
+                Tab(visitor, OfferBrowser(self.installation.app), goal), self._sign_on_link
+            )
 
     def _choose_person(self, goal: Goal) -> Person | None:
         people = [
@@ -208,7 +210,7 @@ class Actors:
     def _arrive(self, person: Person, goal: Goal) -> Iterator[Step]:
         """Start a visit from an email or, for staff, usually from the home page."""
         if person.browser is None or self.random.random() < (0.03 if person.is_staff else _NEW_BROWSER_RATE):
-            person.browser = Browser(self.installation.app)
+            person.browser = OfferBrowser(self.installation.app)
         mails = _list_mails(person)
         if goal.labels and not person.is_staff:
             mails = [mail for mail in mails if mail.links[0].path.startswith("/sign/")] or mails

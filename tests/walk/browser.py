@@ -16,6 +16,7 @@ from werkzeug.datastructures import FileStorage, MultiDict
 from werkzeug.test import TestResponse, encode_multipart
 
 from portal.web.installation import TEMP_FILES_KEY
+from tests.support.client import get_form, get_text, list_controls, read_control
 from tests.walk.labels import reads_as
 
 Upload = tuple[str, bytes]
@@ -27,10 +28,6 @@ _CONTENT = "(//main | //nav[@class='within'])"
 """The page without the header and footer that the whole site shares."""
 _SIGN_IN_TEMPLATES = {"identity/sign_in.html", "identity/again.html", "identity/second.html"}
 _RESUME_TEMPLATES = {"signoffs/sign_resume.html", "identity/send_again.html", "identity/company_again.html"}
-
-
-def get_text(element: HtmlElement) -> str:
-    return " ".join(" ".join(element.itertext()).split())
 
 
 @dataclass(frozen=True)
@@ -63,13 +60,7 @@ class Field:
     @property
     def default(self) -> list[str]:
         """The values that are submitted if the user leaves the field alone."""
-        if self.type in {"radio", "checkbox"}:
-            return [control.get("value", "on") for control in self.controls if control.checked]
-        if self.type == "select":
-            return self.controls[0].xpath(".//option[@selected]/@value") or self.options[:1]
-        if self.type == "textarea":
-            return [self.controls[0].text_content().removeprefix("\r").removeprefix("\n")]
-        return [] if self.type == "file" else [control.get("value", "") for control in self.controls]
+        return [value for control in self.controls for value in read_control(control)]
 
     def find_option(self, text: str) -> str:
         """Return the option that has *text* as its value, or else in its label."""
@@ -106,20 +97,10 @@ class Offer:
 
     @cached_property
     def fields(self) -> list[Field]:
-        controls: dict[str, list[HtmlElement]] = {}
-        for control in self.element.xpath("(//input | //select | //textarea)[@name][not(@disabled)]"):
-            if _find_form(control) is self.form:
-                controls.setdefault(control.get("name"), []).append(control)
-        return [Field(name, group) for name, group in controls.items()]
+        return [] if self.form is None else [Field(*item) for item in list_controls(self.form).items()]
 
     def __str__(self) -> str:
         return f"{'follows' if self.form is None else 'presses'} “{self.label}”"
-
-
-def _find_form(control: HtmlElement) -> HtmlElement | None:
-    owner = control.get("form")
-    forms = control.xpath("//form[@id=$id]", id=owner) if owner else control.xpath("ancestor::form")
-    return forms[0] if forms else None
 
 
 @dataclass(frozen=True)
@@ -213,7 +194,7 @@ class Page:
                 yield Offer(get_text(link), url, link)
         usable = "not(@type='button' or @disabled or @hidden or @aria-hidden)"
         for button in self.tree.xpath(f"{_CONTENT}//button[{usable}]"):
-            form = _find_form(button)
+            form = get_form(button)
             if form is not None and form.get("method") != "dialog":
                 url = self._resolve(button.get("formaction", form.get("action", "")))
                 yield Offer(get_text(button), url, button, form)
@@ -225,7 +206,7 @@ class Page:
         return " ".join([str(self.status), "download" if self.is_download else self.heading, *self.alerts])
 
 
-class Browser:
+class OfferBrowser:
     """One set of cookies. It can only go where an `Offer` leads."""
 
     def __init__(

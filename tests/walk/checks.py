@@ -6,8 +6,8 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from portal.notifications.outbox import WITHDRAWN
+from tests.support.client import get_text
 from tests.walk.actors import Step
-from tests.walk.browser import get_text
 from tests.walk.people import Cast, Role
 from tests.walk.records import Records
 

@@ -4,7 +4,8 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
 
-from tests.walk.browser import Browser, Offer, get_text
+from tests.support.client import get_text
+from tests.walk.browser import Offer, OfferBrowser
 from tests.walk.installation import Mail
 
 COMPANIES = (
@@ -47,7 +48,7 @@ class Person:
     role: Role
     company: str | None
     inbox: list[Mail] = field(default_factory=list)
-    browser: Browser | None = None
+    browser: OfferBrowser | None = None
     has_account: bool = False
     authenticator: str = ""
     used_code: Mail | None = None

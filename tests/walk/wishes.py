@@ -8,7 +8,7 @@ from typing import Any
 from tests.support.audit.wishes import REACH, Wishes
 from tests.walk import goals
 from tests.walk.actors import Step
-from tests.walk.browser import Browser, Offer
+from tests.walk.browser import Offer, OfferBrowser
 from tests.walk.filling import RECIPIENT_EMAIL, Pick
 from tests.walk.people import COMPANIES, Cast, find_company
 from tests.walk.records import Records
@@ -31,7 +31,7 @@ class WishRecorder:
         """By email address, the last picks, which may take effect only when staff accept them."""
         self._recorded: dict[str, tuple[Pick, ...]] = {}
         """By company, the picks of a recorded answer, which may take effect only when it is confirmed."""
-        self._unsent: dict[Browser, list[Pick]] = defaultdict(list)
+        self._unsent: dict[OfferBrowser, list[Pick]] = defaultdict(list)
         """Picks that the portal may restore when the same browser returns."""
 
     def __call__(self, step: Step) -> Iterator[str]:

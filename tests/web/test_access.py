@@ -7,7 +7,7 @@ from portal.core.i18n.messages import msg
 from portal.web import responses
 from portal.web.forms import _clean_input
 from portal.web.parameters import validate_local_path
-from tests.support.pages import Browser
+from tests.support.sessions import AccountBrowser
 
 
 @pytest.mark.parametrize(
@@ -78,7 +78,7 @@ def test_post_without_csrf_token_shows_form_expired(app_with_routes):
 
 
 def test_chosen_language_persists_and_unknown_language_is_ignored(app_with_routes):
-    browser = Browser(app_with_routes)
+    browser = AccountBrowser(app_with_routes)
     browser.post("/language", language="ja", next="/verify")
     assert '<html lang="ja"' in browser.get("/verify")
     browser.post("/language", language="xx", next="/verify")

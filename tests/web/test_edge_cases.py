@@ -18,9 +18,10 @@ from portal.letters.verification import service as verification
 from portal.letters.views import letters as letter_views
 from portal.signoffs.forms.opening import RoundTermsForm
 from portal.web.parameters import get_int_parameter
-from tests.support.app import client_of, client_with_new_seat, create_test_app, submit
+from tests.support import html_checks
+from tests.support.app import client_of, client_with_new_seat, create_test_app
+from tests.support.client import read_token, submit
 from tests.support.databases import stamp_revision
-from tests.support.pages import PageValidator
 from tests.support.scenario import STRICT
 from tests.support.sessions import ensure_authenticator, restore_step_up
 from tests.support.tiers import PATIENCE
@@ -47,7 +48,7 @@ def test_busy_database_returns_503_page_with_retry_after(minimal_app, monkeypatc
     monkeypatch.setattr("portal.identity.views.login.render_template", busy)
     response = minimal_app.test_client().get("/sign-in")
     assert (response.status_code, response.headers["Retry-After"]) == (503, "10")
-    PageValidator(response.text)
+    html_checks.page(response.text)
     assert "The portal is busy. Nothing was changed." in response.text
 
 
@@ -74,7 +75,7 @@ def test_busy_database_returns_503_page_with_retry_after(minimal_app, monkeypatc
 def test_local_portal_accepts_only_loopback_host_headers(minimal_app, host, status):
     response = minimal_app.test_client().get("/inbox?moved=1", headers={"Host": host})
     assert response.status_code == status
-    PageValidator(response.text)
+    html_checks.page(response.text)
     assert ("available only at http://localhost:8000" in response.text) == (status == 400)
 
 
@@ -96,7 +97,7 @@ def test_public_portal_accepts_only_its_host_except_for_health_check(database, t
 def test_nul_in_url_is_rejected(minimal_app, path):
     response = minimal_app.test_client().get(path)
     assert response.status_code == 400
-    PageValidator(response.text)
+    html_checks.page(response.text)
 
 
 @pytest.mark.variation
@@ -213,7 +214,7 @@ def test_withdrawal_form_keeps_reason_when_step_up_is_required(app_and_letter):
     ensure_authenticator(issued.scenario.staff.person_id)
     restore_step_up(app)
     page = staff.get(issue_url).text
-    token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', page).group(1)
+    token = read_token(page)
     form = {"csrf_token": token, "reason": "The second demand was met."}
     response = staff.post(f"{issue_url}/withdraw", data=form)
     assert response.status_code == 401
@@ -254,11 +255,11 @@ def test_concurrent_verification_upload_gets_503(minimal_app, monkeypatch):
     thread.start()
     assert started.acquire(timeout=PATIENCE)
     client = minimal_app.test_client()
-    token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', client.get("/verify").text).group(1)
+    token = read_token(client.get("/verify").text)
     response = client.post("/verify", data={"csrf_token": token, "file": (io.BytesIO(b"two"), "two.pdf")})
     assert response.status_code == 503
     assert "The verification service is busy. Try again in a minute." in response.text
-    PageValidator(response.text)
+    html_checks.page(response.text)
     finish.set()
     thread.join(PATIENCE)
     with pytest.raises(RuntimeError):
@@ -268,7 +269,7 @@ def test_concurrent_verification_upload_gets_503(minimal_app, monkeypatch):
 
 def test_public_forms_are_small_unless_they_carry_an_interrupted_form(minimal_app):
     client = minimal_app.test_client()
-    token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', client.get("/verify").text).group(1)
+    token = read_token(client.get("/verify").text)
     assert client.post("/language", data={"csrf_token": token, "text": "あ" * 20_000}).status_code == 303
     large = {"csrf_token": token, "kept": "a" * 300_000}
     response = client.post("/reset", data=large)
@@ -283,10 +284,10 @@ def test_public_forms_are_small_unless_they_carry_an_interrupted_form(minimal_ap
 def test_public_verification_upload_has_lower_size_limit(minimal_app, monkeypatch):
     monkeypatch.setattr(minimal_app.view_functions["letters.verify"], "most_bytes", 100_000)
     client = minimal_app.test_client()
-    token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', client.get("/verify").text).group(1)
+    token = read_token(client.get("/verify").text)
     large = {"csrf_token": token, "file": (io.BytesIO(b"x" * 200_000), "a.pdf")}
     response = client.post("/verify", data=large)
     assert response.status_code == 413
-    PageValidator(response.text)
+    html_checks.page(response.text)
     assert letter_views.verify.most_bytes is not None
     assert minimal_app.config["MAX_CONTENT_LENGTH"] > verification.MAX_UPLOAD

@@ -20,9 +20,10 @@ from portal.members.registry.service import set_association
 from portal.members.seats import service as seats_service
 from portal.members.seats.service import end_seat, list_person_seats, seat_for_session
 from portal.web.form_recovery import SavedForm, capture_form
+from tests.support import html_checks
+from tests.support.client import get_token
 from tests.support.factories import ASSOCIATION, PASSWORD, make_member
-from tests.support.pages import Browser, PageValidator
-from tests.support.sessions import next_code
+from tests.support.sessions import AccountBrowser, next_code
 
 EMAIL = "aya@mizuki.example"
 HIDDEN = re.compile(r'name="acting_seat" value="([^"]+)"')
@@ -51,7 +52,7 @@ def person(association_app):
 
 @pytest.fixture
 def browser(association_app, person):
-    return Browser(association_app)
+    return AccountBrowser(association_app)
 
 
 def fields_of(text, action):
@@ -85,7 +86,7 @@ def test_form_opened_for_other_seat_is_rejected_and_keeps_input(browser, person)
     url, fields, _seats = open_form_then_switch_seat(browser, person)
     response = browser.client.post(url, data={**fields, "email": "new-address@a.example"})
     assert response.status_code == 409
-    PageValidator(response.text)
+    html_checks.page(response.text)
     assert "You opened this page while acting for A Inc., but you are now acting for B Inc." in response.text
     assert "new-address@a.example" in response.text  # The input is preserved.
     assert "/seats" in response.text
@@ -167,7 +168,7 @@ def post_after_session_expiry(browser, person):
         "/members/new", data={**fields, **typed, "password": "my own secret phrase"}
     )
     assert response.status_code == 401
-    PageValidator(response.text)
+    html_checks.page(response.text)
     assert "Kumo &lt;Toys&gt; Inc." in response.text
     assert "my own secret phrase" not in response.text
     return response.text
@@ -184,7 +185,7 @@ def test_form_posted_after_session_expiry_can_be_resent_after_sign_in(browser, p
     fields = fields_of(response.text, "/sign-in/second")
     response = browser.client.post("/sign-in/second", data={**fields, "code": next_code(EMAIL)})
     assert response.status_code == 200
-    PageValidator(response.text)
+    html_checks.page(response.text)
     assert re.search(r"<p>\s*Acting for ", response.text)
     resent_fields = fields_of(response.text, "/members/new")
     assert "my own secret phrase" not in response.text
@@ -224,7 +225,7 @@ def test_forged_saved_form_is_ignored_after_sign_in(browser, person):
 @pytest.mark.variation
 def test_unauthenticated_post_from_api_client_gets_problem_json(association_app):
     client = association_app.test_client()
-    token = Browser.token(type("B", (), {"client": client})(), "/sign-in")
+    token = get_token(client, "/sign-in")
     response = client.post(
         "/members/new", data={"csrf_token": token}, headers={"Accept": "application/problem+json"}
     )

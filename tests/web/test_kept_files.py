@@ -22,7 +22,8 @@ from portal.members.seats.service import add_seat, end_seat
 from portal.web import forms
 from portal.web.context import SecondFactorRequiredError, SignInRequiredError
 from portal.web.form_recovery import load_saved_form
-from tests.support.app import client_for, submit
+from tests.support.app import client_for
+from tests.support.client import submit
 from tests.support.factories import ASSOCIATION, PASSWORD, make_member
 
 PATH = "/association/letterhead"

@@ -5,7 +5,7 @@ import logging
 
 import pytest
 
-from tests.support.pages import Browser
+from tests.support.sessions import AccountBrowser
 
 LOGGER = "portal.security"
 
@@ -17,7 +17,7 @@ def get_log_records(caplog):
 @pytest.mark.asvs("16.2.1", "16.2.2", "16.2.4", "16.3.1")
 def test_failed_sign_in_is_logged_without_credentials(app, caplog):
     caplog.set_level(logging.WARNING, LOGGER)
-    Browser(app).post("/sign-in", 422, email="nobody@association.example", password="wrong horse")
+    AccountBrowser(app).post("/sign-in", 422, email="nobody@association.example", password="wrong horse")
     (line,) = get_log_records(caplog)
     assert (line["event"], line["status"], line["method"], line["route"]) == (
         "refused",

@@ -18,7 +18,8 @@ from portal.works import exports
 from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import CoOwner, OtherTitle, WorkKind, WorkRow
 from portal.works.formats import tdmrep
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.html_checks import page, text_of
 from tests.support.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 

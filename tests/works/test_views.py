@@ -12,7 +12,8 @@ from portal.campaigns.models import Campaign
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.formats.spreadsheet import read_works_file
 from portal.works.lists.uploads import discard_upload, save_upload
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.html_checks import page, text_of
 from tests.support.workbooks import build_xlsx
 from tests.support.works.sample_lists import MIST, ROCKET

@@ -12,7 +12,8 @@ from portal.core.assurance import Assurance
 from portal.signoffs.requests.scope import ALLOWED_ENDPOINTS, LINK_ENDPOINT_PREFIX
 from tests.application.access import walk
 from tests.application.access.bodies import BODIES, body_for
-from tests.application.access.world import Persona, World, build_cookie, world
+from tests.application.access.world import Persona, World, world
+from tests.support.sessions import encode_cookie
 from tests.support.signoffs.requests import start_code_session
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
@@ -35,7 +36,7 @@ def standard_world(
     with world(tmp_path_factory.mktemp("code-session"), database_url, Assurance.standard) as test_world:
         session = start_code_session(test_world.things["own"]["signing_token"])
         test_world.personas[SIGNER] = Persona(SIGNER, session.person_id)
-        test_world.cookies[SIGNER] = build_cookie(test_world, session.token)
+        test_world.cookies[SIGNER] = encode_cookie(test_world.app, session.token)
         yield test_world
 
 

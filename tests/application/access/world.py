@@ -38,7 +38,7 @@ from portal.signoffs.rounds.queries import get_round_row
 from tests.application.access import campaign
 from tests.support.factories import configure
 from tests.support.rows import insert
-from tests.support.sessions import bypass_step_up, start_test_session
+from tests.support.sessions import bypass_step_up, encode_cookie, start_test_session
 
 OWNERSHIPS = ("own", "other", "elsewhere", "none")
 MEMBER_PERSONAS = tuple(role.value for role in Role if role in MEMBER_ROLES)
@@ -127,7 +127,7 @@ def open_app(folder: Path, url: str = "") -> Iterator[World]:
 def _sign_in_personas(test_world: World) -> None:
     """Sign in every persona that has an account."""
     test_world.cookies = {
-        name: build_cookie(test_world, _session(persona).token)
+        name: encode_cookie(test_world.app, _session(persona).token)
         for name, persona in test_world.personas.items()
         if persona.person_id
     }
@@ -143,12 +143,6 @@ def sign_in(test_world: World, name: str) -> FlaskClient:
     if test_world.personas[name].person_id is not None:
         client.set_cookie("rensho", test_world.cookies[name])
     return client
-
-
-def build_cookie(test_world: World, session_token: str) -> str:
-    """Return the value of the session cookie for a session token."""
-    signer = test_world.app.session_interface.get_signing_serializer(test_world.app)  # type: ignore[attr-defined]
-    return str(signer.dumps({"_user_id": session_token, "_fresh": True}))
 
 
 def _session(persona: Persona) -> SessionGrant:

@@ -7,7 +7,7 @@ from portal.core.actor import system_actor
 from portal.members.setup.first_run import create_setup_link
 from portal.notifications import mailer
 from tests.browser.scenes.director import Director, check_navigation, send
-from tests.browser.site import Visitor, site
+from tests.browser.site import SiteVisitor, site
 from tests.browser.walk import open_walker
 
 
@@ -18,7 +18,7 @@ def show_setup(director: Director) -> None:
     with (
         site("empty", folder) as portal,
         open_walker(
-            director.browser, portal, director.seen, Visitor("anonymous"), director.language, director.axe
+            director.browser, portal, director.seen, SiteVisitor("anonymous"), director.language, director.axe
         ) as walker,
     ):
         token = db.run(create_setup_link, system_actor(datetime.now(UTC)))

@@ -16,9 +16,8 @@ from portal.notifications.delivery import deliver_due
 from portal.tasks.models import Task
 from tests.support.app import client_of, create_test_app
 from tests.support.factories import ASSOCIATION, add_staff, make_member
-from tests.support.pages import Browser
 from tests.support.rows import insert
-from tests.support.sessions import ensure_authenticator
+from tests.support.sessions import AccountBrowser, ensure_authenticator
 
 
 class _AdministratorJob:
@@ -33,7 +32,7 @@ class _AdministratorJob:
         self.browser = self.sign_in()
 
     def sign_in(self):
-        browser = Browser(self.app)
+        browser = AccountBrowser(self.app)
         browser.client = client_of(self.app, self.actor)
         return browser
 

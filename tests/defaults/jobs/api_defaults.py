@@ -14,7 +14,7 @@ from tests.support.app import create_test_app
 from tests.support.scenarios.office import LETTER, restore_office
 from tests.support.scenarios.voting_site import Site
 from tests.support.sending.review_page import open_review, press
-from tests.support.sending.secretary import Secretary
+from tests.support.sending.secretary import LetterAuthor
 
 
 class _OfficeJob:
@@ -77,7 +77,9 @@ class ImportDoubtfulLine(_OfficeJob):
     TEXT = f"Harbour Association\n\n{LETTER}\n\nJill Harcourt, Chair\n\nHarbour Survey Results"
 
     def by_page(self):
-        self.letter_id = Secretary(self.site).start(text=self.TEXT).submit().response.location.split("/")[2]
+        self.letter_id = (
+            LetterAuthor(self.site).start(text=self.TEXT).submit().response.location.split("/")[2]
+        )
 
     def by_program(self):
         path = f"/campaigns/{self.office.letter.campaign_id}/drafts"

@@ -3,7 +3,6 @@
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
-import lxml.html
 import sqlalchemy as sa
 
 from portal import db
@@ -15,6 +14,7 @@ from portal.correspondence import service as correspondence
 from portal.correspondence.letter_email import LetterEmail, send_letter
 from portal.letters.record.schema import EditionKind
 from tests.support.app import client_of, create_test_app
+from tests.support.client import Page, require_status
 from tests.support.correspondence.issued_letter import issue_or_restore
 
 TO, CC = "legal@recipient.example", "chair@competitor.example"
@@ -32,8 +32,7 @@ class _IssuedLetterJob:
 
     def submit(self, path, field, **entries):
         client = client_of(self.app, self.staff)
-        (form,) = lxml.html.fromstring(client.get(path).text).xpath(f"//form[.//*[@name='{field}']]")
-        assert client.post(path, data=dict(form.form_values()) | entries).status_code == 303
+        require_status(Page(client.get(path)).find_form(field).send(client, **entries), 303)
 
     def send_by_page(self, **entries):
         self.submit(f"/issues/{self.letter.id}/send", "to", **entries)

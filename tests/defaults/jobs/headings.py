@@ -8,11 +8,12 @@ from portal.drafting.imports.reader import import_text
 from portal.sending.drafts import create_letter
 from portal.works.lists.service import get_draft_works
 from portal.works.submissions.service import load_submission_rows
-from tests.signoffs.views.browsing import Page
-from tests.support.app import client_with_new_seat, create_test_app, submit
+from tests.signoffs.views.browsing import Tab
+from tests.support.app import client_with_new_seat, create_test_app
+from tests.support.client import submit
 from tests.support.scenarios.office import LETTER, restore_office
 from tests.support.scenarios.status_page import ACME
-from tests.support.sending.link_visitor import Visitor
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sessions import client_for
 from tests.support.works.sample_lists import make_works_scenario
 
@@ -73,7 +74,7 @@ class _TypedRemark:
 class SignWithTypedRemark(_TypedRemark):
     def by_page(self):
         answer = {"title": "Counsel", "naming": "public", "works_titles": self.typed}
-        page = Visitor(self.app).press("Approve and sign", **answer).enter_code("Confirm and sign")
+        page = LinkVisitor(self.app).press("Approve and sign", **answer).enter_code("Confirm and sign")
         assert "Thank you" in page.press("Leave them out").press("Approve and sign").text
 
 
@@ -83,6 +84,6 @@ class RecordAnswerWithTypedRemark(_TypedRemark):
             client_for(self.app, self.office.staff.person_id),
             "Record approval and authority to send",
         )
-        page = Page(staff, staff.get(f"/rounds/{self.round.id}/heard/{self.office.members[ACME]}"))
+        page = Tab(staff, staff.get(f"/rounds/{self.round.id}/heard/{self.office.members[ACME]}"))
         page = page.press(button, pasted="Yes.", naming="public", listing="public", works_titles=self.typed)
         page.press("Leave them out").press(button)

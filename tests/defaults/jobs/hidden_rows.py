@@ -11,7 +11,7 @@ from portal.members.registry.service import list_members
 from portal.sending.drafts import list_signers
 from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.lists.service import get_draft_works, replace_rows
-from tests.signoffs.views.browsing import Page
+from tests.signoffs.views.browsing import Tab
 from tests.support.app import create_test_app
 from tests.support.scenario import build_scenario, start_of_minute
 from tests.support.scenarios.signers_page import submit_signers
@@ -41,7 +41,7 @@ class UploadFilteredWorks(_Upload):
         preview = self.site.post(
             actor, f"{path}/upload", page=path, file=(io.BytesIO(data), "works.xlsx")
         ).location
-        page = Page(self.site.client(actor), self.site.client(actor).get(preview))
+        page = Tab(self.site.client(actor), self.site.client(actor).get(preview))
         assert "match 1 work that is already on the list" in page.text
         page.press("Replace list")
 
@@ -69,7 +69,7 @@ class _UploadPeople(_Upload):
 
 class ImportFilteredMembers(_UploadPeople):
     def by_page(self):
-        page = Page(self.client, self.upload("/members/import"))
+        page = Tab(self.client, self.upload("/members/import"))
         assert "ida@alder.example is in a hidden or crossed-out row" in page.text
         page.press("Add members")
 

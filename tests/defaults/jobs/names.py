@@ -10,9 +10,11 @@ from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
 from tests.api.scenario import create_api_client
 from tests.support.app import create_test_app
+from tests.support.client import read_form
+from tests.support.people.changes import post_form
 from tests.support.scenarios.office import restore_office
 from tests.support.scenarios.signer_names import SignerNames
-from tests.support.sending.link_visitor import JANE, Visitor
+from tests.support.sending.link_visitor import JANE, LinkVisitor
 from tests.support.sessions import client_for
 
 
@@ -40,14 +42,11 @@ class ImportNewReaderOfMailbox(_NameJob):
 
     def by_page(self):
         client = client_for(self.app, self.case.office.staff.person_id)
-        page = client.get("/members/import")
-        form = next(one for one in lxml.html.fromstring(page.text).forms if "lines" in one.inputs)
-        data = dict(form.form_values()) | {"lines": self.sheet}
-        page = client.post(form.action or page.request.path, data=data, follow_redirects=True)
+        page = post_form(client, "/members/import", "lines", lines=self.sheet)
         form = lxml.html.fromstring(page.text).get_element_by_id("import")
         for answer in form.xpath(".//input[@type='radio'][@value='yes']"):  # The page requires an answer.
             answer.checked = True
-        client.post(form.action, data=dict(form.form_values()))
+        client.post(form.action, data=read_form(form))
         self.case.run_jobs()
 
     def by_program(self):
@@ -74,5 +73,5 @@ class CorrectNameAfterSigning(_NameJob):
 
     def check(self):
         assert len(self.case.list_warnings()) == 1
-        Visitor(self.app).start_session().follow("Confirm name").press("Confirm name", is_signer="y")
+        LinkVisitor(self.app).start_session().follow("Confirm name").press("Confirm name", is_signer="y")
         assert (self.case.preview()[0], self.case.list_warnings()) == ("Jane Smyth", [])

@@ -18,7 +18,7 @@ from tests.api.scenario import create_user, now, token
 from tests.support.app import create_test_app
 from tests.support.databases import stamp_revision
 from tests.support.installations import open_test_installation
-from tests.support.pages import Browser
+from tests.support.sessions import AccountBrowser
 
 
 class RecoverFromBackup:
@@ -51,7 +51,7 @@ class RecoverFromBackup:
         path = f"/setup/{db.run(create_setup_link, now())}/restore"
         with handover.accept_uploads() as pipe:
             file = (io.BytesIO(self.backup.read_bytes()), self.backup.name)
-            Browser(self.app).post(path, 303, file=file, key_password="three words and some more")
+            AccountBrowser(self.app).post(path, 303, file=file, key_password="three words and some more")
             passphrase = handover.receive_upload(pipe).passphrase
         with db.get_database().write.begin() as connection:  # As rebuilding the schema would.
             for table in ("challenge", "throttle"):

@@ -6,7 +6,8 @@ from flask import Flask
 from portal.core.permissions import Role
 from portal.drafting.composition.clauses import ClauseStatus
 from portal.drafting.filters import STATE_LABELS, get_first_sentence
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.factories import create_user
 from tests.support.html_checks import page, text_of
 

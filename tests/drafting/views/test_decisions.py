@@ -11,9 +11,10 @@ from portal.document.edits import make_rewording
 from portal.drafting.discussion import decisions, proposals
 from portal.drafting.discussion.proposal_queries import list_proposals
 from portal.drafting.visibility import Audience
+from tests.support.client import Page
 from tests.support.drafting.word_editor import WordSimulator
 from tests.support.scenario import build_scenario
-from tests.support.scenarios.shared_draft import SharedDraft, read_form
+from tests.support.scenarios.shared_draft import SharedDraft
 
 SENTENCE = "We ask you to stop. You are using the works of our members. You lack their consent."
 TOPICS = ("films and their scripts", "games with original music")
@@ -43,7 +44,9 @@ def test_second_edit_to_a_sentence_shows_both_and_prefills_the_first(draft):
     draft.decide(f"{first}/accept")
     question = draft.decide(f"{second}/accept")
     assert re.findall("<ins>(.*?)</ins>", question.text) == ["pay", "urge"]
-    assert read_form(question, "Accept wording")[1]["text"].strip() == SENTENCE.replace("ask", "urge")
+    assert Page(question).read_button("Accept wording").values["text"].strip() == SENTENCE.replace(
+        "ask", "urge"
+    )
 
 
 @pytest.mark.variation
@@ -69,7 +72,7 @@ def test_own_words_entered_beside_another_change_are_accepted_as_proposed(draft)
     late = draft.propose({"ask": "urge"})
     draft.decide(draft.propose({"We ask": "Members ask"}, company=1) + "/accept")
     question = draft.decide(f"{late}/accept")
-    url, fields = read_form(question, "Accept wording")
+    url, fields = Page(question).read_button("Accept wording")
     unedited = draft.staff.post(url, data=fields)
     assert unedited.status_code == 422
     assert "with the proposal applied" not in unedited.text
@@ -81,7 +84,7 @@ def test_own_words_entered_beside_another_change_are_accepted_as_proposed(draft)
 def test_rejecting_on_accept_with_changes_sends_the_typed_message(draft):
     page = draft.staff.get(draft.propose({"ask": "urge"}) + "/adapt")
     assert page.text.count('name="reason"') == 1
-    url, fields = read_form(page, "Reject proposal")
+    url, fields = Page(page).read_button("Reject proposal")
     draft.staff.post(url, data=fields | {"reason": "Too strong."})
     assert [(one.state, one.answer) for one in draft.list_proposals()] == [("declined", "Too strong.")]
 
@@ -112,7 +115,8 @@ def test_rewritten_paragraph_is_shown_instead_of_being_called_deleted(draft):
     late = draft.propose({"ask": "urge"})
     draft.decide(draft.propose({SENTENCE: "Copying must end."}) + "/accept")
     assert (
-        read_form(draft.decide(f"{late}/accept"), "Accept wording")[1]["text"].strip() == "Copying must end."
+        Page(draft.decide(f"{late}/accept")).read_button("Accept wording").values["text"].strip()
+        == "Copying must end."
     )
 
 
@@ -161,7 +165,7 @@ def test_accepted_words_stay_until_a_later_action_changes_them(draft, steps):
             expected |= wanted if draft.decide(f"{url}/accept").status_code == 303 else {}
         elif action == "edit":
             slot, word = next(iter(wanted.items()))
-            shown = read_words(read_form(page, "Save")[1]["text_en"])[slot]
+            shown = read_words(Page(page).read_button("Save").values["text_en"])[slot]
             expected |= (
                 {slot: word} if draft.submit(page, "Save", "text_en", shown, word).status_code == 303 else {}
             )
@@ -187,7 +191,7 @@ def test_item_under_a_changed_lead_in_shows_the_list_and_asks(app):
     question = draft.decide(f"{item}/accept")
     assert "the sentence that leads into it has changed" in question.text
     assert re.search(r"We ask you <ins>not ?</ins> ?to: ¶ publish the data;", question.text)
-    assert read_form(question, "Accept wording")[1]["text"].strip() == "publish the data;"
+    assert Page(question).read_button("Accept wording").values["text"].strip() == "publish the data;"
     assert "not publish" not in draft.text
     draft.submit(question, "Accept wording", old="publish", new="hide")
     assert "hide the data" in draft.text

@@ -16,7 +16,8 @@ from portal.drafting.visibility import SharingMode
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from portal.signoffs.corrections.edits import discard_edit
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 from tests.support.drafting.discussion import (
     edit_working_copy,
     get_latest_revision,

@@ -28,12 +28,12 @@ from portal.lib.storage.pending_uploads import PendingUploadStore
 from portal.lib.storage.store import FileStore
 from tests.drafting.docx.word_letter import make_image
 from tests.support.actors import make_actor
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import Page, submit
 from tests.support.drafting.discussion import set_sharing
 from tests.support.drafting.word_editor import WordSimulator, read_part, repack_docx
 from tests.support.html_checks import page, text_of
 from tests.support.scenario import DUE, LATER
-from tests.support.scenarios.shared_draft import read_form
 
 pytestmark = pytest.mark.scenario(count=2, stub_lists=False)
 
@@ -191,7 +191,7 @@ def test_editor_downloads_the_unpublished_text_or_shows_its_errors(app, scenario
         versions = {"en": db.read(working_copy.get_working_copy, scenario.staff, **letter)["en"].version}
         db.run(working_copy.save_texts, scenario.staff, **letter, texts={"en": text}, versions=versions)
         staff = client_of(app, scenario.staff)
-        url, values = read_form(staff.get(f"/drafts/{scenario.letter_id}/edit"), "Download Word file")
+        url, values = Page(staff.get(f"/drafts/{scenario.letter_id}/edit")).read_button("Download Word file")
         return staff.post(url, data=values, follow_redirects=True)
 
     xml = read_part(save_and_download("# Fees\n\nReply by noon.").data, "word/document.xml")
@@ -228,7 +228,7 @@ def test_returned_file_reaches_staff_whole_and_with_its_source(app, scenario, re
     ]
     data = repack_docx(data, {"word/document.xml": body.replace(recipient, recipient + b" Mirage OpCo")})
     preview = client.get(upload(client, revision, data, "Aozora.docx").location)
-    url, values = read_form(preview, "Submit selected items")
+    url, values = Page(preview).read_button("Submit selected items")
     values["take"] = re.findall(r'name="take" value="([^"]+)" checked', preview.text)
     assert client.post(url, data=values | {"audience": "participants"}).status_code == 303
     shown = client_of(app, scenario.staff).get(f"/drafts/{scenario.letter_id}/comments").text

@@ -20,7 +20,8 @@ from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
 from portal.drafting.prosemirror import EditorMode, source_to_json
 from portal.drafting.visibility import Audience
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 from tests.support.drafting.letters import ENGLISH, GERMAN, export_to_word, import_document
 from tests.support.html_checks import page, text_of
 from tests.support.scenarios.editor_form import get_form_fields

@@ -6,8 +6,9 @@ import pytest
 
 from portal.document.plain_text import remove_ids
 from portal.drafting.prosemirror import EditorMode, source_to_json
+from tests.support.client import Page
 from tests.support.scenario import build_scenario
-from tests.support.scenarios.shared_draft import SharedDraft, read_form
+from tests.support.scenarios.shared_draft import SharedDraft
 
 A, B, C, END = "We object to the fee.", "It is too high.", "Many will close.", "Please reply."
 
@@ -19,7 +20,7 @@ def variation(*values):
 def propose(draft, **fields):
     (section,), client = draft.revision.document.sections["en"], draft.companies[0]
     page = client.get(f"/revisions/{draft.revision.id}/passages/{section.id}/{section.blocks[0].id}")
-    url, values = read_form(page, "Submit proposal")
+    url, values = Page(page).read_button("Submit proposal")
     return client.post(url, data=values | {f"en-{name}": value for name, value in fields.items()})
 
 

@@ -23,17 +23,17 @@ from portal.members.seats.service import add_seat
 from portal.notifications.models import Message
 from tests.identity.accounts import (
     NEW_PASSWORD,
-    Browser,
     list_identity_mails,
     request_reset_link,
     run_reset_jobs,
     update_row,
 )
+from tests.support import html_checks
 from tests.support.actors import make_actor, system_now
 from tests.support.app import create_test_app
+from tests.support.client import read_token
 from tests.support.factories import PASSWORD, make_account
-from tests.support.pages import PageValidator
-from tests.support.sessions import ensure_authenticator
+from tests.support.sessions import AccountBrowser, ensure_authenticator
 from tests.support.worker import run_worker
 
 EMAIL = "aya@mizuki.example"
@@ -47,7 +47,7 @@ def user(database):
 
 @pytest.fixture
 def browser(app):
-    return Browser(app)
+    return AccountBrowser(app)
 
 
 def count_rows(model) -> int:
@@ -55,7 +55,7 @@ def count_rows(model) -> int:
 
 
 def can_sign_in(app, password, email=EMAIL) -> bool:
-    browser = Browser(app)
+    browser = AccountBrowser(app)
     response = browser.client.post(
         "/sign-in", data={"csrf_token": browser.token("/sign-in"), "email": email, "password": password}
     )
@@ -112,7 +112,7 @@ def test_reset_email_is_in_japanese_for_japanese_user(app, browser, user):
 @pytest.mark.asvs("7.4.3")
 def test_password_reset_ends_all_sessions_and_does_not_sign_in(app, browser, user):
     """This signs out an attacker who has the old password or a copied cookie."""
-    signed_in = Browser(app)
+    signed_in = AccountBrowser(app)
     signed_in.sign_in(EMAIL, PASSWORD)
     browser.post(request_reset_link(browser), new=NEW_PASSWORD)
     assert "/sign-in" in signed_in.where("/account")
@@ -224,7 +224,7 @@ def test_only_newest_reset_link_works(app, browser):
 @hostile
 def test_password_change_invalidates_reset_link(app, browser):
     link = request_reset_link(browser)
-    signed_in = Browser(app)
+    signed_in = AccountBrowser(app)
     signed_in.sign_in(EMAIL, PASSWORD)
     signed_in.post("/account/password", page="/account", old=PASSWORD, new=NEW_PASSWORD)
     browser.get(link, 404)
@@ -235,10 +235,10 @@ def test_password_change_invalidates_reset_link(app, browser):
 def test_reset_link_changes_only_its_owners_password(app, browser, user):
     """Neither the signed-in user nor an email address in the form selects the account."""
     make_account("ken@yamazaki.example", "Ken")
-    signed_in = Browser(app)
+    signed_in = AccountBrowser(app)
     signed_in.sign_in("ken@yamazaki.example", PASSWORD)
-    link = request_reset_link(Browser(app), "ken@yamazaki.example")
-    aya = Browser(app)
+    link = request_reset_link(AccountBrowser(app), "ken@yamazaki.example")
+    aya = AccountBrowser(app)
     aya.sign_in(EMAIL, PASSWORD)
     aya.post(link, new=NEW_PASSWORD, email=EMAIL, person_id=user.id)
     assert can_sign_in(app, PASSWORD)
@@ -391,7 +391,7 @@ def test_reset_response_is_identical_for_known_and_unknown_accounts(app, user):
             update_row(Person, account.id, **changes[email])
     responses = set()
     for email in (EMAIL, "bob@mizuki.example", "off@mizuki.example", "oidc@mizuki.example"):
-        visitor = Browser(app)
+        visitor = AccountBrowser(app)
         response = visitor.client.post("/reset", data={"csrf_token": visitor.token("/reset"), "email": email})
         confirmation = visitor.client.get("/reset/sent")
         headers = {k: v for k, v in response.headers if k not in {"X-Request-Id", "Set-Cookie"}}
@@ -432,7 +432,7 @@ def test_reset_request_runs_same_sql_for_known_and_unknown_accounts(app, browser
 def test_reset_emails_per_account_are_limited_per_hour(app, browser):
     """The limit applies across subnets, and the response does not reveal that it was reached."""
     for number in range(20):
-        visitor = Browser(app)
+        visitor = AccountBrowser(app)
         visitor.client.environ_base["REMOTE_ADDR"] = f"203.0.113.{number}"
         assert visitor.post("/reset", email=EMAIL) == "/reset/sent"
     run_reset_jobs()
@@ -452,13 +452,13 @@ def test_repeated_reset_requests_get_429_with_retry_delay(app, browser):
     assert response.status_code == 429
     assert 1 <= int(response.headers["Retry-After"]) <= 2
     assert re.search(r"Try again in [12] seconds?\.", response.text)
-    PageValidator(response.text)
+    html_checks.page(response.text)
 
 
 @pytest.mark.variation
 @hostile
 def test_reset_flood_from_another_ip_does_not_block_account_owner(app, browser):
-    attacker = Browser(app)
+    attacker = AccountBrowser(app)
     attacker.client.environ_base["REMOTE_ADDR"] = "203.0.113.9"
     token = attacker.token("/reset")
     for _ in range(50):
@@ -551,7 +551,7 @@ def test_reset_tokens_are_not_interchangeable_with_other_tokens(app, browser, us
     browser.get(f"/invitation/{token_of(link)}", 404)
     request_id = db.read(lambda s, _a: s.scalar(sa.select(Job.payload)), system_now())["asked"]
     browser.get(f"/reset/{request_id}", 404)
-    signed_in = Browser(app)
+    signed_in = AccountBrowser(app)
     signed_in.sign_in(EMAIL, PASSWORD)
     signed_in.get(f"/account/email/{token_of(link)}", 404)
     with signed_in.client.session_transaction() as cookie:
@@ -598,7 +598,7 @@ def test_reset_form_over_https_accepts_origin_only_referrer(user, tmp_path):
     password_reset.request_password_reset(make_actor(person_id=None), email=EMAIL)
     run_reset_jobs()
     link = list_identity_mails()[-1].link
-    token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', client.get(link, **https).text).group(1)
+    token = read_token(client.get(link, **https).text)
     response = client.post(
         link,
         data={"csrf_token": token, "new": NEW_PASSWORD},
@@ -614,7 +614,7 @@ def test_guessing_reset_tokens_is_rate_limited_per_ip(app, browser):
     statuses = [browser.client.get(f"/reset/{number}").status_code for number in range(40)]
     assert statuses[:30] == [404] * 30
     assert 429 in statuses[30:]
-    other = Browser(app)
+    other = AccountBrowser(app)
     other.client.environ_base["REMOTE_ADDR"] = "203.0.113.9"
     other.get(request_reset_link(other))
 
@@ -631,7 +631,7 @@ def test_staff_pages_do_not_show_reset_link(app, browser, user):
         roles=[Role.administrator, Role.case_manager],
     )
     token = token_of(request_reset_link(browser))
-    signed_in = Browser(app)
+    signed_in = AccountBrowser(app)
     signed_in.sign_in("boss@alliance.example", PASSWORD)
     for path in ("/messages", f"/people/{user.id}", "/log", "/account", "/account/events"):
         assert token not in signed_in.get(path)
@@ -639,7 +639,7 @@ def test_staff_pages_do_not_show_reset_link(app, browser, user):
 
 @pytest.mark.variation
 def test_reset_job_records_requesters_ip_address(app, browser, user):
-    visitor = Browser(app)
+    visitor = AccountBrowser(app)
     visitor.client.environ_base["REMOTE_ADDR"] = "203.0.113.77"
     request_reset_link(visitor)
     (event,) = db.read(account_events, make_actor(person_id=user.id))

@@ -14,9 +14,9 @@ import pytest
 
 from portal.identity.models import Person
 from portal.identity.people import passwords
-from tests.identity.accounts import Browser, update_row
+from tests.identity.accounts import update_row
 from tests.support.factories import make_account
-from tests.support.sessions import ensure_authenticator
+from tests.support.sessions import AccountBrowser, ensure_authenticator
 from tests.support.tiers import SHORT_SOAK, SOAK
 
 pytestmark = pytest.mark.variation
@@ -53,7 +53,7 @@ def mask_variable_parts(text: str, email: str) -> str:
 
 def measure(app, cases: dict[str, str], path: str, fields: Callable[[str], dict[str, str]]):
     """Return the median response time in seconds for each case, and the set of distinct responses."""
-    browser = Browser(app)
+    browser = AccountBrowser(app)
     token = browser.token(path)
     seconds: dict[str, list[float]] = {case: [] for case in cases}
     responses = set()

@@ -25,8 +25,7 @@ from portal.notifications import mailer
 from tests.identity.mfa.authenticator import SoftwareAuthenticator
 from tests.support.actors import make_actor
 from tests.support.app import create_test_app
-from tests.support.pages import Browser
-from tests.support.sessions import restore_step_up
+from tests.support.sessions import AccountBrowser, restore_step_up
 
 pytestmark = pytest.mark.both_databases
 
@@ -37,7 +36,7 @@ EXPLANATION = f"Your passkey was created for {OLD_HOST} and does not work at thi
 
 @pytest.fixture
 def browser(database, tmp_path):
-    return Browser(create_test_app(tmp_path))
+    return AccountBrowser(create_test_app(tmp_path))
 
 
 @pytest.fixture

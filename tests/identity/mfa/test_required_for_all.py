@@ -13,8 +13,7 @@ from portal.members.registry.validation import member_row
 from portal.members.seats.service import add_seat, end_seat
 from tests.support.app import create_test_app
 from tests.support.factories import ASSOCIATION, PASSWORD
-from tests.support.pages import Browser
-from tests.support.sessions import client_for
+from tests.support.sessions import AccountBrowser, client_for
 
 EMAIL = "reader@mizuki.example"
 
@@ -49,7 +48,7 @@ def viewer_app(database, tmp_path):
 @pytest.fixture
 def browser(viewer_app):
     """A signed-in viewer, whose role requires only one factor."""
-    viewer = Browser(viewer_app)
+    viewer = AccountBrowser(viewer_app)
     viewer.post("/sign-in", email=EMAIL, password=PASSWORD)
     return viewer
 
@@ -61,7 +60,7 @@ def test_requiring_second_factor_redirects_signed_in_user_to_setup(browser):
     assert browser.where("/search") == "/account/second-factor?next=/search"
     assert browser.set_up_second_factor("/account/second-factor?next=/search") == "/search"
     browser.get("/search")
-    new_browser = Browser(browser.client.application)
+    new_browser = AccountBrowser(browser.client.application)
     page = new_browser.post("/sign-in", 200, email=EMAIL, password=PASSWORD)
     assert 'name="code"' in page
     assert "/sign-in" in new_browser.where("/search")
@@ -86,7 +85,7 @@ def test_viewer_needs_no_second_factor_when_setting_is_off(browser):
 
 
 def test_last_second_factor_cannot_be_removed_while_required_for_all(viewer_app):
-    browser = Browser(viewer_app)
+    browser = AccountBrowser(viewer_app)
     browser.client = client_for(viewer_app, viewer_app.seat.person_id, viewer_app.seat.id)
     browser.set_up_second_factor()
     require_second_factor(True)
@@ -100,7 +99,7 @@ def test_last_second_factor_cannot_be_removed_while_required_for_all(viewer_app)
 def test_user_without_seat_is_not_prompted_for_second_factor(viewer_app):
     require_second_factor(True)
     db.run(end_seat, make_system_actor(), seat_id=viewer_app.seat.id)
-    browser = Browser(viewer_app)
+    browser = AccountBrowser(viewer_app)
     browser.post("/sign-in", email=EMAIL, password=PASSWORD)
     # The redirect leads to the seat chooser instead of second-factor enrolment.
     assert browser.where("/search").startswith("/seats")
@@ -110,7 +109,7 @@ def test_administrator_toggles_second_factor_requirement_on_association_page(vie
     person = db.run(create_person, make_system_actor(), email="s@a.example", name="S", language="en")
     roles = [Role.administrator, Role.case_manager]
     seat = db.run(add_seat, make_system_actor(), person_id=person.id, member_id=None, roles=roles)
-    staff = Browser(viewer_app)
+    staff = AccountBrowser(viewer_app)
     staff.client = client_for(viewer_app, person.id, seat.id)
     text = staff.get("/settings/rules")
     assert "Staff and officers must always use" in text

@@ -19,7 +19,7 @@ from portal.notifications.content.rendering import render_email
 from tests.support.actors import make_actor
 from tests.support.app import create_test_app
 from tests.support.factories import PASSWORD
-from tests.support.pages import Browser
+from tests.support.sessions import AccountBrowser
 
 EMAIL = "aya@mizuki.example"
 ACCOUNT = {"name": "水城 彩", "language": "ja", "calendar": "", "timezone": "", "appearance": ""}
@@ -39,7 +39,7 @@ def person(database):
 
 @pytest.fixture
 def browser(person, tmp_path):
-    return Browser(create_test_app(tmp_path))
+    return AccountBrowser(create_test_app(tmp_path))
 
 
 @pytest.fixture
@@ -117,7 +117,7 @@ def test_language_chosen_while_signed_in_is_saved_to_account(signed_in, person):
     assert signed_in.post("/language", language="en", page="/account", next="/account") == "/account"
     assert page_language(signed_in.get("/account")) == "en"
     assert load_person(person).language == "en"
-    other_browser = Browser(signed_in.client.application)
+    other_browser = AccountBrowser(signed_in.client.application)
     other_browser.sign_in(EMAIL, PASSWORD)
     assert page_language(other_browser.get("/account")) == "en"
     signed_in.post("/language", language="xx", page="/account", next="/account")

@@ -10,9 +10,9 @@ import pytest
 
 from portal.identity.sso.diagnostics import probe_provider
 from tests.support.factories import PASSWORD
-from tests.support.pages import Browser
 from tests.support.scenarios.sso_flow import signed_in
 from tests.support.servers import launch_browser
+from tests.support.sessions import AccountBrowser
 from tests.support.sso.world import TOKEN, SsoWorld, count_sign_in_rows
 
 
@@ -53,7 +53,7 @@ class ProviderClient:
         raise AssertionError(f"stuck at {address}")
 
 
-def complete_flow(world: SsoWorld, browser: Browser, address: str, login: str) -> tuple[int, str, str]:
+def complete_flow(world: SsoWorld, browser: AccountBrowser, address: str, login: str) -> tuple[int, str, str]:
     """Sign in at the provider, open the callback URL, and return the status, location and body."""
     callback_url = ProviderClient().sign_in(address, login, world.url)  # type: ignore[attr-defined]
     parts = urlsplit(callback_url)
@@ -88,7 +88,7 @@ def test_connection_test_passes_for_certified_provider(certified_portal: SsoWorl
 @pytest.mark.integration
 def test_linked_user_signs_in_through_certified_provider(certified_portal: SsoWorld) -> None:
     link_account(certified_portal, "mina")
-    browser = Browser(certified_portal.app)  # type: ignore[attr-defined]
+    browser = AccountBrowser(certified_portal.app)  # type: ignore[attr-defined]
     start = browser.where(f"/oidc/{certified_portal.provider}/start?next=/account")
     assert complete_flow(certified_portal, browser, start, "mina")[:2] == (303, "/account")
     assert "aya@mizuki.example" in browser.get("/account")
@@ -97,7 +97,7 @@ def test_linked_user_signs_in_through_certified_provider(certified_portal: SsoWo
 @pytest.mark.integration
 def test_certified_provider_user_cannot_sign_in_without_link(certified_portal: SsoWorld) -> None:
     """mina@mizuki.example has a portal account and is verified at the provider, but that is not enough."""
-    browser = Browser(certified_portal.app)  # type: ignore[attr-defined]
+    browser = AccountBrowser(certified_portal.app)  # type: ignore[attr-defined]
     status, _, text = complete_flow(
         certified_portal, browser, browser.where(f"/oidc/{certified_portal.provider}/start"), "mina"
     )
@@ -118,7 +118,7 @@ def test_certified_provider_user_cannot_accept_mismatched_invitation(
     certified_portal: SsoWorld, login: str, invited: str, reason: str
 ) -> None:
     certified_portal.invite(invited)
-    browser = Browser(certified_portal.app)  # type: ignore[attr-defined]
+    browser = AccountBrowser(certified_portal.app)  # type: ignore[attr-defined]
     start = browser.where(f"/oidc/{certified_portal.provider}/start?invitation={TOKEN}")
     status, _, text = complete_flow(certified_portal, browser, start, login)
     assert (status, reason in text) == (403, True)

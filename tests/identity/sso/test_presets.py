@@ -12,8 +12,8 @@ from portal.identity.sso import discovery, presets
 from portal.identity.sso.diagnostics import ProviderTestResult, probe_provider
 from portal.identity.sso.providers import disable_provider
 from tests.identity.sso.vendors import TENANT, Entra, Google, Keycloak, Okta, Vendor
-from tests.support.pages import Browser
-from tests.support.scenarios.sso_flow import administrator, finish_flow, start_flow
+from tests.support.scenarios.sso_flow import administrator, finish_flow
+from tests.support.sessions import AccountBrowser
 from tests.support.sso.mock_provider import ProviderFaults
 from tests.support.sso.step_up import age_sessions, assert_rejected, reauthenticate, signed_in
 from tests.support.sso.world import SsoWorld, count_sign_in_rows
@@ -139,10 +139,8 @@ def test_google_max_age_is_enforced_and_fails_connection_test(sqlite_world, use_
 
 def test_google_user_is_offered_another_way_to_confirm_identity(sso_portal, use_vendor) -> None:
     accept(sso_portal, use_vendor(sso_portal, Google))
-    browser = Browser(sso_portal.app)
-    assert (
-        finish_flow(sso_portal, browser, start_flow(browser, f"/oidc/{sso_portal.provider}/start"))[0] == 303
-    )
+    browser = AccountBrowser(sso_portal.app)
+    assert finish_flow(sso_portal, browser, browser.where(f"/oidc/{sso_portal.provider}/start"))[0] == 303
     with browser.client.session_transaction() as cookie:
         cookie["language"] = "en"
     age_sessions()

@@ -17,8 +17,8 @@ from portal.identity.mfa.totp import new_recovery_codes
 from portal.identity.models import Passkey
 from portal.identity.sessions import load_session
 from tests.support.actors import make_anonymous_actor
-from tests.support.pages import Browser
-from tests.support.scenarios.sso_flow import finish_flow, start_flow
+from tests.support.scenarios.sso_flow import finish_flow
+from tests.support.sessions import AccountBrowser
 from tests.support.sso.mock_provider import ProviderFaults
 from tests.support.sso.step_up import (
     age_sessions,
@@ -117,12 +117,10 @@ def test_reauthentication_requires_provider_that_started_session(world) -> None:
 
 
 @pytest.fixture
-def mina(sso_portal) -> Browser:
+def mina(sso_portal) -> AccountBrowser:
     """A browser signed in with single sign-on, for a user with no password or second factor."""
-    browser = Browser(sso_portal.app)
-    assert (
-        finish_flow(sso_portal, browser, start_flow(browser, f"/oidc/{sso_portal.provider}/start"))[0] == 303
-    )
+    browser = AccountBrowser(sso_portal.app)
+    assert finish_flow(sso_portal, browser, browser.where(f"/oidc/{sso_portal.provider}/start"))[0] == 303
     with browser.client.session_transaction() as cookie:
         cookie["language"] = "en"
     return browser
@@ -146,10 +144,10 @@ def test_sensitive_action_prompts_sso_user_to_enrol_factor_and_retains_form(sso_
     assert "mina@new.mizuki.example" in setup_page
     secret = re.search(r'<code class="secret">([A-Z2-7-]+)</code>', setup_page)[1].replace("-", "")
     code = totp.generate_code(secret, totp.get_time_step(datetime.now(UTC)))
-    restored_page = mina.sent("/account/second-factor", 200, **parse_form_fields(setup_page), new_code=code)
+    restored_page = mina.post("/account/second-factor", 200, **parse_form_fields(setup_page), new_code=code)
     assert "mina@new.mizuki.example" in restored_page
     restored_fields = parse_form_fields(restored_page)
-    prompt = mina.sent(
+    prompt = mina.post(
         "/account/email", 422, csrf_token=restored_fields["csrf_token"], email=restored_fields["email"]
     )
     assert 'name="code"' in prompt
@@ -179,7 +177,7 @@ def test_sso_user_with_passkey_of_former_host_gives_recovery_code_then_enrols(ss
     db.run(enrol, make_anonymous_actor())
     prompt = mina.post("/account/email", 403, email="mina@new.mizuki.example")
     assert "Your passkey was created for old.mizuki.example" in prompt
-    mina.sent("/account/second-factor", 200, **{**parse_form_fields(prompt), "recovery": codes[0]})
+    mina.post("/account/second-factor", 200, **{**parse_form_fields(prompt), "recovery": codes[0]})
     assert "Create passkey" in mina.post("/account/email", 403, email="mina@new.mizuki.example")
 
 
@@ -194,7 +192,7 @@ def test_stale_sso_session_must_reauthenticate_before_enrolling_first_factor(sso
         == 422
     )
     link = unescape(re.search(r'href="(/oidc/[^"]+/again)"', page)[1])
-    status, location, _ = finish_flow(sso_portal, mina, start_flow(mina, link))
+    status, location, _ = finish_flow(sso_portal, mina, mina.where(link))
     assert (status, location) == (303, "/account")
     assert "You have signed in again" in mina.get(location)
     assert "opens in a new tab" not in mina.get("/account/second-factor")

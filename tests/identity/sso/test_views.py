@@ -17,22 +17,22 @@ from portal.identity.people.service import create_person
 from portal.identity.sso.linked_accounts import unlink_account
 from portal.identity.sso.providers import build_sso_config, disable_provider
 from tests.support.factories import PASSWORD
-from tests.support.pages import Browser
 from tests.support.rows import insert
-from tests.support.scenarios.sso_flow import administrator, finish_flow, signed_in, start_flow
+from tests.support.scenarios.sso_flow import administrator, finish_flow, signed_in
+from tests.support.sessions import AccountBrowser
 from tests.support.sso.mock_provider import ProviderFaults, with_callback, with_claims, with_token_response
 from tests.support.sso.world import TOKEN, count_sign_in_rows
 
 
 @pytest.fixture
-def browser(sso_portal) -> Browser:
-    return Browser(sso_portal.app)
+def browser(sso_portal) -> AccountBrowser:
+    return AccountBrowser(sso_portal.app)
 
 
 def test_sso_sign_in_returns_user_to_requested_page(sso_portal, browser) -> None:
     page = browser.post("/oidc", 200, address="mina@mizuki.example", next="/account")
     link = unescape(re.search(r'href="(/oidc/[^"]+/start[^"]*)"', page)[1])
-    auth_url = start_flow(browser, link)
+    auth_url = browser.where(link)
     assert auth_url.startswith(sso_portal.server.issuer + "/authorize?")
     status, location, _ = finish_flow(sso_portal, browser, auth_url)
     assert (status, location) == (303, "/account")
@@ -83,7 +83,7 @@ def test_provider_lookup_is_rate_limited(browser) -> None:
     "target", ["https://evil.example/", "//evil.example", "/\\evil.example", "javascript:alert(1)"]
 )
 def test_sso_sign_in_ignores_external_redirect_target(sso_portal, browser, target) -> None:
-    auth_url = start_flow(browser, f"/oidc/{sso_portal.provider}/start?next={target}")
+    auth_url = browser.where(f"/oidc/{sso_portal.provider}/start?next={target}")
     assert finish_flow(sso_portal, browser, auth_url)[:2] == (303, "/")
 
 
@@ -92,7 +92,7 @@ def test_sso_sign_in_ignores_external_redirect_target(sso_portal, browser, targe
 @pytest.mark.parametrize("method", ["head", "post", "options"])
 def test_only_get_request_completes_sso_callback(sso_portal, browser, method) -> None:
     """A link scanner or a cross-site form does not consume the state."""
-    params = sso_portal.server.authorize(start_flow(browser, f"/oidc/{sso_portal.provider}/start"))
+    params = sso_portal.server.authorize(browser.where(f"/oidc/{sso_portal.provider}/start"))
     path = f"/oidc/{sso_portal.provider}/callback"
     reply = getattr(browser.client, method)(path, query_string=params)
     assert reply.status_code == {"head": 403, "post": 405, "options": 200}[method]
@@ -116,7 +116,7 @@ def test_head_request_does_not_start_sso_flow(sso_portal, browser) -> None:
 @pytest.mark.hostile("oidc")
 @pytest.mark.parametrize("name", ["state", "code", "iss", "error"])
 def test_duplicate_callback_parameter_is_rejected(sso_portal, browser, name) -> None:
-    params = sso_portal.server.authorize(start_flow(browser, f"/oidc/{sso_portal.provider}/start"))
+    params = sso_portal.server.authorize(browser.where(f"/oidc/{sso_portal.provider}/start"))
     pairs = [*params.items(), (name, "x"), (name, params.get(name, "y"))]
     reply = browser.client.get(f"/oidc/{sso_portal.provider}/callback", query_string=pairs)
     assert reply.status_code == 403
@@ -127,8 +127,8 @@ def test_duplicate_callback_parameter_is_rejected(sso_portal, browser, name) -> 
 @pytest.mark.hostile("oidc")
 def test_callback_url_from_another_browser_does_not_sign_in(sso_portal, browser) -> None:
     """Login CSRF: the victim's browser follows a link whose sign-in the attacker began."""
-    attacker = Browser(sso_portal.app)
-    params = sso_portal.server.authorize(start_flow(attacker, f"/oidc/{sso_portal.provider}/start"))
+    attacker = AccountBrowser(sso_portal.app)
+    params = sso_portal.server.authorize(attacker.where(f"/oidc/{sso_portal.provider}/start"))
     reply = browser.client.get(f"/oidc/{sso_portal.provider}/callback", query_string=params)
     assert reply.status_code == 403
     assert "/sign-in" in browser.where("/account")
@@ -138,9 +138,7 @@ def test_callback_url_from_another_browser_does_not_sign_in(sso_portal, browser)
 def test_provider_error_description_is_escaped_and_truncated(sso_portal, browser) -> None:
     evil = "<script>alert(1)</script><img src=x>\x07\u202e" + "x" * 500
     sso_portal.server.faults = with_callback(error="server_error", error_description=evil)
-    status, _, text = finish_flow(
-        sso_portal, browser, start_flow(browser, f"/oidc/{sso_portal.provider}/start")
-    )
+    status, _, text = finish_flow(sso_portal, browser, browser.where(f"/oidc/{sso_portal.provider}/start"))
     assert status == 403
     assert "<script>alert" not in text
     assert "&lt;script&gt;" in text
@@ -164,9 +162,7 @@ def test_provider_error_description_is_hidden_if_state_is_invalid(sso_portal, br
 @pytest.mark.variation
 def test_sso_error_page_tells_unlinked_user_how_to_link(sso_portal, browser) -> None:
     sso_portal.server.faults = with_claims(sub="u-9")
-    status, _, text = finish_flow(
-        sso_portal, browser, start_flow(browser, f"/oidc/{sso_portal.provider}/start")
-    )
+    status, _, text = finish_flow(sso_portal, browser, browser.where(f"/oidc/{sso_portal.provider}/start"))
     assert status == 403
     assert "Sign in with your password, then link your company account" in unescape(text)
     assert "<h1>" in text
@@ -177,9 +173,7 @@ def test_sso_error_page_tells_unlinked_user_how_to_link(sso_portal, browser) -> 
 def test_oidc_tokens_and_secret_are_absent_from_pages_cookies_and_database(sso_portal, browser) -> None:
     contents: list[str] = []
     sso_portal.server.faults = with_token_response(access_token="at-very-secret")
-    status, _, text = finish_flow(
-        sso_portal, browser, start_flow(browser, f"/oidc/{sso_portal.provider}/start")
-    )
+    status, _, text = finish_flow(sso_portal, browser, browser.where(f"/oidc/{sso_portal.provider}/start"))
     assert status == 303
     contents.append(text + browser.client.get_cookie("rensho").value + browser.get("/account"))
     with db.get_database().read.connect() as connection:
@@ -194,7 +188,7 @@ def test_oidc_tokens_and_secret_are_absent_from_pages_cookies_and_database(sso_p
 @pytest.mark.variation
 @pytest.mark.asvs("V7.2.4")
 def test_sso_sign_in_replaces_session_cookie(sso_portal, browser) -> None:
-    auth_url = start_flow(browser, f"/oidc/{sso_portal.provider}/start")
+    auth_url = browser.where(f"/oidc/{sso_portal.provider}/start")
     before = browser.client.get_cookie("rensho").value
     finish_flow(sso_portal, browser, auth_url)
     assert browser.client.get_cookie("rensho").value != before
@@ -223,7 +217,7 @@ def test_invitation_page_allows_accepting_with_sso(sso_portal, browser) -> None:
     page = browser.get(f"/invitation/{TOKEN}")
     link = unescape(re.search(r'href="(/oidc/[^"]+)"', page)[1])
     sso_portal.server.faults = with_claims(sub="u-7", email="mina2@mizuki.example")
-    status, location, _ = finish_flow(sso_portal, browser, start_flow(browser, link))
+    status, location, _ = finish_flow(sso_portal, browser, browser.where(link))
     assert (status, location) == (303, "/")
     assert "mina2@mizuki.example" in browser.get("/account")
 
@@ -254,8 +248,8 @@ def test_user_links_and_unlinks_company_account_with_step_up(sso_portal) -> None
     sso_portal.server.faults = with_claims(sub="u-5")
     assert finish_flow(sso_portal, browser, auth_url)[:2] == (303, page)
     unlink_path = re.search(r"/account/company/links/\w+/unlink", browser.get(page))[0]
-    sso_browser = Browser(sso_portal.app)
-    finish_flow(sso_portal, sso_browser, start_flow(sso_browser, f"/oidc/{sso_portal.provider}/start"))
+    sso_browser = AccountBrowser(sso_portal.app)
+    finish_flow(sso_portal, sso_browser, sso_browser.where(f"/oidc/{sso_portal.provider}/start"))
     sso_browser.get("/account")
     browser.post(unlink_path, 401, page=page)
     assert browser.post(unlink_path, page=page, password=PASSWORD) == page
@@ -281,8 +275,8 @@ def test_user_cannot_unlink_another_users_company_account(sso_portal) -> None:
 
 @pytest.mark.hostile("oidc")
 def test_only_sign_in_method_cannot_be_unlinked(sso_portal) -> None:
-    browser = Browser(sso_portal.app)
-    finish_flow(sso_portal, browser, start_flow(browser, f"/oidc/{sso_portal.provider}/start"))
+    browser = AccountBrowser(sso_portal.app)
+    finish_flow(sso_portal, browser, browser.where(f"/oidc/{sso_portal.provider}/start"))
     with db.get_database().read.connect() as connection:
         link_id = connection.scalar(sa.text("SELECT id FROM oidc_identity"))
     actor = replace(sso_portal.signed_in(sso_portal.mina))
@@ -336,7 +330,7 @@ def test_administrator_adds_tests_edits_and_disables_provider(sso_portal) -> Non
 
 
 def test_disabling_provider_ends_sso_sessions_and_notifies_users(sso_portal, browser) -> None:
-    finish_flow(sso_portal, browser, start_flow(browser, f"/oidc/{sso_portal.provider}/start"))
+    finish_flow(sso_portal, browser, browser.where(f"/oidc/{sso_portal.provider}/start"))
     browser.get("/account")
     by_password = signed_in(sso_portal, sso_portal.mina)
     staff = administrator(sso_portal)

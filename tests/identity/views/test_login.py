@@ -14,7 +14,7 @@ from portal.members.seats.service import add_seat
 from tests.identity.accounts import NEW_PASSWORD
 from tests.support.app import create_test_app
 from tests.support.factories import PASSWORD
-from tests.support.pages import Browser
+from tests.support.sessions import AccountBrowser
 
 
 @pytest.fixture
@@ -40,7 +40,7 @@ def staffed_app(database, tmp_path):
 
 @pytest.fixture
 def browser(staffed_app):
-    return Browser(staffed_app)
+    return AccountBrowser(staffed_app)
 
 
 @pytest.mark.variation
@@ -102,7 +102,7 @@ def test_account_page_saves_name_and_rejects_blank_name(browser):
 
 @pytest.mark.asvs("6.2.2", "6.2.3")
 def test_password_form_validates_input_and_signs_out_other_browsers(staffed_app, browser):
-    other = Browser(staffed_app)
+    other = AccountBrowser(staffed_app)
     for client in (browser, other):
         client.sign_in("aya@mizuki.example", PASSWORD)
     assert "error" in browser.post("/account/password", 422, page="/account", old="wrong", new=NEW_PASSWORD)
@@ -116,7 +116,7 @@ def test_password_form_validates_input_and_signs_out_other_browsers(staffed_app,
 
 @pytest.mark.variation
 def test_user_revokes_other_and_current_session_on_account_page(staffed_app, browser):
-    other = Browser(staffed_app)
+    other = AccountBrowser(staffed_app)
     for client in (browser, other):
         client.sign_in("aya@mizuki.example", PASSWORD)
     rows = db.read(

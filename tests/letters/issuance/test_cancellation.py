@@ -20,7 +20,8 @@ from portal.letters.issuance.cancellation import cancel_issue
 from portal.notifications import delivery, mailer
 from portal.signoffs.rounds.closing import abandon_letter
 from portal.tasks import service as tasks
-from tests.support.app import client_of, create_test_app, submit
+from tests.support.app import client_of, create_test_app
+from tests.support.client import submit
 from tests.support.installations import open_test_installation
 from tests.support.races import Meeting, together
 from tests.support.scenario_snapshots import run_or_restore

@@ -77,7 +77,7 @@ def test_late_signer_approves_the_whole_file_and_the_supplement_cites_it(site, t
     assert edition.projection["pdf"]["file"] == digest
     (tmp_path / "supplement.pdf").write_bytes(supplement)
     assert check_file(tmp_path / "supplement.pdf", installation=installation).genuine
-    result = Browser(site.app).open_page("/verify").submit_form(file=(io.BytesIO(supplement), "a.pdf")).text
+    result = Browser(site.app, "en").open("/verify").submit(file=(io.BytesIO(supplement), "a.pdf")).text
     assert f"matches {issue.reference} in the register" in result
     assert edition.projection["mandate"]["text"]["en"] in result
     assert digest in result

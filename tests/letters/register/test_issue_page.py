@@ -3,7 +3,8 @@
 import pytest
 
 from portal.letters import service as letters
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 
 
 @pytest.mark.variation

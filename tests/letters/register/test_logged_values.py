@@ -18,6 +18,7 @@ from portal.letters.issuance.archive import archive_issue
 from portal.letters.verification.service import check_upload
 from portal.web.access import PUBLIC, get_endpoint_access
 from tests.letters.authorities import FakeAuthorities
+from tests.support.client import read_token
 from tests.support.disclosure import Campaign
 from tests.support.scenario import CONSENTS
 
@@ -103,9 +104,7 @@ class Outsider:
         sources = (path.read_text(encoding="utf-8") for path in Path(portal.__file__).parent.rglob("*.py"))
         self.parameters = {"reference"}.union(*map(_PARAMETER.findall, sources))
         self.parameters -= {"page"}  # It would replace a download with a picture of the same file.
-        self.csrf_token = re.search(
-            r'name="csrf_token"[^>]* value="([^"]+)"', self.client.get("/verify").text
-        )[1]
+        self.csrf_token = read_token(self.client.get("/verify").text)
 
     def send(self, rule, method, value, *, reference=None):
         path = re.sub(r"<int:\w+>", "0", rule.rule).replace("<reference>", reference or value)

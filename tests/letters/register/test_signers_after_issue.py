@@ -21,7 +21,8 @@ from portal.notifications.mailer import get_mailer
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.signed_works.entries import list_entries
 from tests.support.actors import anonymous_actor
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 from tests.support.letters.issued import (
     SILENT,
     is_accessible,
@@ -33,7 +34,8 @@ from tests.support.letters.issued import (
 from tests.support.people.changes import RIN, edit
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS
-from tests.support.signoffs.requests import EMAIL, client_with, open_vote, send_request, start_code_session
+from tests.support.sessions import client_with
+from tests.support.signoffs.requests import EMAIL, open_vote, send_request, start_code_session
 
 REASON = "The dispute was settled."
 

@@ -9,7 +9,8 @@ from portal.drafting import service as drafting
 from portal.drafting.composition.brief import brief_from_toml
 from portal.letters import service
 from portal.letters.verification import service as verification
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 from tests.support.installations import open_test_installation
 from tests.support.issuing import issued
 from tests.support.scenario import EXAMPLE

@@ -37,7 +37,8 @@ from tests.support.letters.issued import issue_open_vote
 from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.link_signer import get_signer_actor
-from tests.support.signoffs.requests import client_with, open_vote, start_code_session
+from tests.support.sessions import client_with
+from tests.support.signoffs.requests import open_vote, start_code_session
 
 NAMING = {"Tide Guild": Naming.public, "Quiet Guild": Naming.unnamed, "Gone Guild": Naming.public}
 

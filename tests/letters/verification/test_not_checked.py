@@ -94,7 +94,7 @@ def test_verify_receipt_command_exits_with_3_if_the_file_could_not_be_checked(fi
 
 def test_verify_page_gives_no_verdict_if_the_file_could_not_be_checked(app, monkeypatch):
     monkeypatch.setattr(subprocess, "run", partial(fail, KILLED))
-    page = Browser(app).open_page("/verify").submit_form(file=(BytesIO(b"%PDF-1.7"), "letter.pdf")).text
+    page = Browser(app, "en").open("/verify").submit(file=(BytesIO(b"%PDF-1.7"), "letter.pdf")).text
     result = page.partition("Result")[2].partition("Verify a file")[0]
     assert "could not be verified" in result
     assert [

@@ -118,7 +118,7 @@ def test_changed_rendering_leaves_a_letter_unchecked_but_still_detects_forgeries
     assert verdict.finding == "not_checked"
 
     monkeypatch.setattr(service, "check_upload", lambda *_, **__: service.VerificationResult(verdict, None))
-    page = Browser(app).open_page("/verify").submit_form(file=(BytesIO(edition.pdf), "letter.pdf")).text
+    page = Browser(app, "en").open("/verify").submit(file=(BytesIO(edition.pdf), "letter.pdf")).text
     assert "could not be checked" in page
     assert "The signature covers the entire file." in page
     assert "Try again" not in page

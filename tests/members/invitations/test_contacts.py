@@ -40,8 +40,7 @@ from tests.support.members.invitations import (
     read_invitation,
     read_invitation_tokens,
 )
-from tests.support.pages import Browser
-from tests.support.sessions import restore_step_up
+from tests.support.sessions import AccountBrowser, restore_step_up
 from tests.support.statements import count_statements
 
 SYSTEM = system_actor(AT)
@@ -92,7 +91,7 @@ def test_member_page_invites_contact_in_one_click_without_password(registry_app,
     assert page.xpath(f"//a[@href='{path}/invite']/ancestor::section/@id") == ["people"]
     (form,) = page.xpath(invite_form)
     assert registrar.post(form.action, page=path, next=form.fields["next"]) == path
-    assert 'type="password"' not in Browser(registry_app).get(
+    assert 'type="password"' not in AccountBrowser(registry_app).get(
         f"/invitation/{read_invitation_tokens(inbox)[0]}"
     )
     assert not lxml.html.fromstring(registrar.get(path)).xpath(invite_form)
@@ -108,7 +107,7 @@ def test_contact_joins_on_one_page_and_staff_accept_the_name(registry_app, regis
     registrar.post("/members/invite?all=1", page="/members")
     assert EMAIL in registrar.get("/members?invitation=invited")
     assert EMAIL not in registrar.get("/members?invitation=joined")
-    path, contact = f"/invitation/{read_invitation_tokens(inbox)[0]}", Browser(registry_app)
+    path, contact = f"/invitation/{read_invitation_tokens(inbox)[0]}", AccountBrowser(registry_app)
     page = contact.get(path)
     assert 'value="CEO"' in page
     assert 'type="password"' not in page

@@ -40,7 +40,7 @@ from tests.support.members.invitations import (
     staff,
 )
 from tests.support.members.registry import NOW
-from tests.support.pages import Browser
+from tests.support.sessions import AccountBrowser
 
 pytestmark = pytest.mark.hostile("invitation")
 FREE_GUESSES = LIMITS["link"][0].free
@@ -309,7 +309,7 @@ def _read_emails(inbox):
 def test_acceptance_form_ignores_injected_roles_member_and_email(registry_app, registrar, tmp_path):
     member, other = make_member(), make_member("b", "B Inc.", "", "")
     path = invite_on_page(registrar, tmp_path, member)
-    browser = Browser(registry_app)
+    browser = AccountBrowser(registry_app)
     browser.post(
         path,
         answer="accept",
@@ -373,7 +373,7 @@ def test_invitation_form_requires_csrf_token(registry_app, registrar, tmp_path):
 @pytest.mark.variation
 def test_unknown_invitation_answer_is_rejected(registry_app, registrar, tmp_path):
     path = invite_on_page(registrar, tmp_path, make_member())
-    browser = Browser(registry_app)
+    browser = AccountBrowser(registry_app)
     before = _snapshot()
     for answer in ("", "ACCEPT", "revoke", "acceptx"):
         browser.post(path, 422, answer=answer, name="x", password=PASSWORD)
@@ -417,7 +417,7 @@ def test_invitation_token_is_absent_from_staff_pages_and_logs(registry_app, regi
     path = invite_on_page(registrar, tmp_path, member)
     token = path.rpartition("/")[2]
     (invitation,) = db.read(list_invitations, system_actor(NOW), member_id=member.id)
-    Browser(registry_app).get(path)
+    AccountBrowser(registry_app).get(path)
     pages = [
         rule.rule
         for rule in registry_app.url_map.iter_rules()
@@ -456,7 +456,7 @@ def _client_for_person(app, person):
 def test_invitation_page_does_not_leak_token_through_referrer(registry_app, registrar, tmp_path):
     """Even requests for the portal's own static files omit the path, which keeps it out of access logs."""
     path = invite_on_page(registrar, tmp_path, make_member())
-    browser = Browser(registry_app)
+    browser = AccountBrowser(registry_app)
     form = {"csrf_token": browser.token(path), "answer": "accept", "name": ""}
     responses = [browser.client.get(path), browser.client.head(path), browser.client.post(path, data=form)]
     assert [response.status_code for response in responses] == [200, 200, 422]

@@ -36,8 +36,8 @@ from tests.identity.mfa.authenticator import SoftwareAuthenticator
 from tests.support.actors import make_actor
 from tests.support.factories import AT, PASSWORD, give_seat, make_member, make_person
 from tests.support.members.invitations import MEMBER_ROLES, anonymous, invite, read_invitation_tokens
-from tests.support.pages import Browser
 from tests.support.sessions import (
+    AccountBrowser,
     client_for,
     ensure_authenticator,
     next_code,
@@ -207,7 +207,7 @@ def manager(registry_app):
     person = make_person("boss@mizuki.example", "束 長", PASSWORD)
     seat = give_seat(person, member, Role.manager)
     ensure_authenticator(person.id)
-    browser = Browser(registry_app)
+    browser = AccountBrowser(registry_app)
     browser.client = client_for(registry_app, person.id, seat.id)
     browser.path, browser.member, browser.person = f"/members/{member.id}/invite", member, person
     return browser

@@ -32,7 +32,7 @@ from portal.members.setup.first_run import (
 )
 from tests.support.app import create_test_app
 from tests.support.factories import ASSOCIATION, PASSWORD, make_person
-from tests.support.pages import Browser
+from tests.support.sessions import AccountBrowser
 
 pytestmark = pytest.mark.both_databases
 
@@ -60,7 +60,7 @@ def list_staff() -> tuple[SeatView, ...]:
 
 
 def test_setup_page_creates_association_and_administrator_with_second_factor(sqlite_database, tmp_path):
-    browser = Browser(create_test_app(tmp_path))
+    browser = AccountBrowser(create_test_app(tmp_path))
     assert "Setup is not complete" in browser.get("/")
     path = f"/setup/{create_link()}"
     assert browser.client.get(path).headers["Referrer-Policy"] == "strict-origin"
@@ -83,11 +83,11 @@ def test_setup_page_creates_association_and_administrator_with_second_factor(sql
     assert seat.roles == {Role.administrator, Role.case_manager, Role.officer}
     assert seat.title == {"en": "Secretary General"}
     assert "(Europe/Paris)" in browser.get("/account")
-    Browser(browser.client.application).get(path, 404)
+    AccountBrowser(browser.client.application).get(path, 404)
 
 
 def test_checklist_suggests_second_administrator_only_while_other_steps_remain(sqlite_database, tmp_path):
-    browser = Browser(create_test_app(tmp_path))
+    browser = AccountBrowser(create_test_app(tmp_path))
     browser.set_up_second_factor(browser.post(f"/setup/{create_link()}", **FIELDS))
     link = '<a href="/association/invite?role=administrator">Invite a second administrator</a>'
     assert link in browser.get("/")

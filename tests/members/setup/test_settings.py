@@ -21,8 +21,7 @@ from portal.members.setup.settings import change_assurance, get_time_zone
 from portal.wiring.mail import _get_recipient_preferences
 from tests.support.app import create_test_app
 from tests.support.factories import ASSOCIATION, PASSWORD, add_staff, make_member
-from tests.support.pages import Browser
-from tests.support.sessions import restore_step_up
+from tests.support.sessions import AccountBrowser, restore_step_up
 
 NOW = datetime.now(UTC)
 SYSTEM = system_actor(NOW)
@@ -43,8 +42,8 @@ def admin(sqlite_database) -> Actor:
 
 
 @pytest.fixture
-def browser(admin, tmp_path) -> Browser:
-    browser = Browser(create_test_app(tmp_path))
+def browser(admin, tmp_path) -> AccountBrowser:
+    browser = AccountBrowser(create_test_app(tmp_path))
     browser.sign_in("hana@alliance.example", PASSWORD)
     browser.post("/language", page="/settings", language="en")
     return browser

@@ -11,12 +11,12 @@ from portal.core.permissions import Role
 from portal.members.registry.service import get_association
 from portal.members.seats.authority import get_claim
 from portal.members.seats.service import add_seat, list_active_seats, list_seats
+from tests.support import html_checks
 from tests.support.factories import PASSWORD, give_seat, make_member, make_person
 from tests.support.members.authority import HTML, PDF
 from tests.support.members.invitations import read_invitation_tokens
 from tests.support.members.registry import NOW, sign_in_member_user
-from tests.support.pages import Browser, PageValidator
-from tests.support.sessions import restore_step_up
+from tests.support.sessions import AccountBrowser, restore_step_up
 
 
 @pytest.fixture
@@ -38,7 +38,7 @@ def _sign_in_as(app, member, email, name, *roles):
     actor = system_actor(NOW)
     person = db.run(create_person, actor, email=email, name=name, language="en", password=PASSWORD)
     db.run(add_seat, actor, person_id=person.id, member_id=member and member.id, roles=roles)
-    browser = Browser(app)
+    browser = AccountBrowser(app)
     browser.sign_in(email, PASSWORD)
     return browser
 
@@ -52,7 +52,7 @@ def post_with_files(
     assert response.status_code == status, response.get_data(as_text=True)[-2_000:]
     if status == 303:
         return response.headers["Location"]
-    PageValidator(response.get_data(as_text=True))
+    html_checks.page(response.get_data(as_text=True))
     return response.get_data(as_text=True)
 
 
@@ -134,7 +134,7 @@ def test_evidence_is_served_as_attachment_to_authorized_users_only(registry_app,
         assert other.client.get(f"{claim_path}/files/{file_id}").status_code == 404
         other.get(claim_path, 404)
     assert registrar.client.get(f"{claim_path}/files/{'0' * 32}").status_code == 404
-    assert Browser(registry_app).client.get(f"{claim_path}/files/{file_id}").status_code == 303
+    assert AccountBrowser(registry_app).client.get(f"{claim_path}/files/{file_id}").status_code == 303
 
 
 @pytest.mark.variation
@@ -178,7 +178,7 @@ def test_authority_pages_block_self_claim_self_verification_and_wrong_roles(regi
     page = registrar.get(claim_path)
     assert 'value="verify"' not in page  # The claimant cannot verify.
     assert "cannot verify a request that you submitted" in _post_verification(registrar, claim_path)
-    auditor = Browser(registry_app)
+    auditor = AccountBrowser(registry_app)
     auditor.sign_in("iris@alliance.example", PASSWORD)
     auditor.get(claim_path)
     auditor.get("/authority", 403)
@@ -208,7 +208,7 @@ def test_sole_manager_hands_over_seat_on_page_and_is_signed_out(registry_app, re
     )
     assert "next@mizuki.example has been invited" in boss.get(seat_path)
     link = f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[-1]}"
-    successor = Browser(registry_app)
+    successor = AccountBrowser(registry_app)
     successor.post(link, answer="accept", name="次 花子", password=PASSWORD)
     assert "/sign-in" in boss.where("/account")
     people = db.read(list_seats, system_actor(NOW), member_id=member.id)
@@ -236,6 +236,6 @@ def test_only_staff_can_authorize_successor(
     assert ('value="Named as the company’s signer"' in browser.get(path)) == by_staff
     browser.post(path, email="next@mizuki.example", name="Nao Oda", authority=basis)
     link = f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[-1]}"
-    Browser(registry_app).post(link, answer="accept", name="Nao Oda", password=PASSWORD)
+    AccountBrowser(registry_app).post(link, answer="accept", name="Nao Oda", password=PASSWORD)
     signers = [user for user in db.fetch(list_active_seats, member.id) if Role.signatory in user.roles]
     assert [(user.person_name, user.standing.vouched) for user in signers] == [("Nao Oda", True)] * can_sign

@@ -14,18 +14,18 @@ from portal.members.invitations.service import list_invitations
 from portal.members.registry.saved_columns import get_saved_columns
 from portal.members.registry.service import get_association, list_members
 from portal.members.seats.service import list_seats, load_seat
+from tests.support import html_checks
 from tests.support.factories import PASSWORD, make_member
 from tests.support.members.invitations import read_invitation_tokens
 from tests.support.members.registry import NOW, sign_in_member_user
-from tests.support.pages import Browser, PageValidator
-from tests.support.sessions import restore_step_up
+from tests.support.sessions import AccountBrowser, restore_step_up
 
 CSV = "slug,name_en,name_ja,name_kana,category,country,contact_email,works\nkumo,Kumo Toys Inc.,くも玩具株式会社,クモガング,toys,JP,legal@kumo.example,3\n"
 
 
 @pytest.fixture
 def anonymous(registry_app):
-    return Browser(registry_app)
+    return AccountBrowser(registry_app)
 
 
 def member_fields(**changes):
@@ -67,7 +67,7 @@ def test_member_import_page_previews_changes_before_applying_them(registrar):
             "/members/import", data={"csrf_token": token, "file": (io.BytesIO(text.encode()), "members.csv")}
         )
         assert response.status_code == status
-        PageValidator(response.get_data(as_text=True))
+        html_checks.page(response.get_data(as_text=True))
         return response.get_data(as_text=True)
 
     assert "line 2, column name_en" in upload(CSV.replace("Kumo Toys Inc.", "#REF!"), 422)
@@ -92,7 +92,7 @@ def preview_lines(staff, lines):
 
 
 def submit_preview(staff, page, action=None, **changes):
-    PageValidator(page)
+    html_checks.page(page)
     form, data = lxml.html.fromstring(page).get_element_by_id("import"), {}
     for name, value in form.form_values():
         data.setdefault(name, []).append(value)
@@ -220,7 +220,7 @@ def test_member_import_column_mapping_can_be_changed_and_is_saved(registrar):
         )
         assert response.status_code == status
         if status != 303:
-            PageValidator(response.text)
+            html_checks.page(response.text)
         return response.text
 
     page = send(422)
@@ -265,7 +265,7 @@ def test_invited_manager_accepts_on_page_and_enrols_second_factor(
     assert "error" in anonymous.post(path, 422, answer="accept", name="水城 彩", password="short")
     assert anonymous.post(path, answer="accept", name="水城 彩", password=PASSWORD) == "/"
     assert "水城 彩" in anonymous.get("/seats")
-    assert Browser(registry_app).client.get(path).location == "/?sign_in=1"
+    assert AccountBrowser(registry_app).client.get(path).location == "/?sign_in=1"
     manager = anonymous
     assert manager.where("/") == "/account/second-factor?next=/"
     assert manager.set_up_second_factor("/account/second-factor?next=/") == "/"
@@ -309,15 +309,15 @@ def test_existing_user_accepts_second_seat_and_must_choose_between_seats(registr
         f"/members/{second.id}/invite", email="aya@mizuki.example", roles=["viewer"], language="en"
     )
     path = f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[0]}"
-    assert "/sign-in?next=/invitation" in Browser(registry_app).get(path)
-    wrong_user = Browser(registry_app)
+    assert "/sign-in?next=/invitation" in AccountBrowser(registry_app).get(path)
+    wrong_user = AccountBrowser(registry_app)
     wrong_user.sign_in("iris@alliance.example", PASSWORD)
     assert "You are signed in as iris@alliance.example" in wrong_user.get(path)
     wrong_user.post(path, 422, answer="accept")
     assert browser.post(path, answer="accept") == "/"
     page = browser.get("/seats")
     assert page.count('name="seat"') == 2
-    fresh = Browser(registry_app)
+    fresh = AccountBrowser(registry_app)
     fresh.sign_in("aya@mizuki.example", PASSWORD)
     assert fresh.where("/members") == "/seats?next=/members"  # has to choose first
     seat = page.split('name="seat" value="')[1].split('"')[0]
@@ -445,14 +445,14 @@ def test_registry_pages_restrict_managers_auditors_and_anonymous_users(registry_
         "/messages",
     ):
         manager.get(path, 403)
-    auditor = Browser(registry_app)
+    auditor = AccountBrowser(registry_app)
     auditor.sign_in("iris@alliance.example", PASSWORD)
     for path in ("/members", f"/members/{own.id}", "/association", "/messages"):
         auditor.get(path)
     for path in ("/members/new", "/members/import", f"/members/{own.id}/edit", "/association/edit"):
         auditor.get(path, 403)
     for path in ("/members", f"/members/{own.id}", "/seats", "/association", "/account", "/messages"):
-        assert "/sign-in" in Browser(registry_app).where(path)
+        assert "/sign-in" in AccountBrowser(registry_app).where(path)
 
 
 @pytest.mark.integration

@@ -18,12 +18,12 @@ from portal.ops.backup.archive import open_backup_archive
 from portal.ops.backup.recovery import recover_from_backup
 from portal.ops.backup.restore import restore_backup
 from portal.ops.system.records import Operation, get_records
-from tests.support.app import client_of, create_test_app, submit
+from tests.support.app import client_of, create_test_app
+from tests.support.client import submit
 from tests.support.databases import stamp_revision
 from tests.support.factories import ASSOCIATION, PASSWORD, add_staff
 from tests.support.issuing import carry_and_issue
-from tests.support.pages import Browser
-from tests.support.sessions import restore_step_up
+from tests.support.sessions import AccountBrowser, restore_step_up
 
 SYSTEM = system_actor(datetime.now(UTC))
 PATH = "/settings/backup"
@@ -38,7 +38,7 @@ def open_portal(sqlite_database, tmp_path):
     add_staff("hana@alliance.example", Role.administrator, password=PASSWORD)
 
     def open_with(**settings):
-        browser = Browser(create_test_app(tmp_path / "data", **settings))
+        browser = AccountBrowser(create_test_app(tmp_path / "data", **settings))
         browser.sign_in("hana@alliance.example", PASSWORD)
         browser.post("/language", page="/settings", language="en")
         return browser

@@ -35,7 +35,8 @@ from portal.ops.monitoring import checks
 from portal.ops.system.records import Operation, Record
 from portal.signoffs.rounds import closing
 from portal.worker import make_worker
-from tests.support.app import client_of, create_test_app, submit
+from tests.support.app import client_of, create_test_app
+from tests.support.client import submit
 from tests.support.correspondence.issued_letter import issue_or_restore
 from tests.support.queued_mail import list_mail
 

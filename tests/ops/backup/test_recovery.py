@@ -43,7 +43,8 @@ from portal.signoffs.requests import links
 from portal.signoffs.rounds import closing
 from tests.letters.authorities import FakeAuthorities
 from tests.support.actors import system_now
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 from tests.support.databases import stamp_revision
 from tests.support.issuing import carry_and_issue
 from tests.support.members.invitations import invite

@@ -24,7 +24,7 @@ from portal.web.installation import INSTALLATION_KEY
 from tests.support.app import create_test_app
 from tests.support.databases import stamp_revision
 from tests.support.factories import ASSOCIATION
-from tests.support.pages import Browser
+from tests.support.sessions import AccountBrowser
 
 SYSTEM = system_actor(datetime.now(UTC))
 PASSPHRASE = "three words and 合言葉"
@@ -35,7 +35,7 @@ class Site:
 
     def __init__(self, folder):
         app = create_test_app(folder)
-        self.browser, self.installation = Browser(app), app.extensions[INSTALLATION_KEY]
+        self.browser, self.installation = AccountBrowser(app), app.extensions[INSTALLATION_KEY]
         self.settings = self.installation.settings
         self.token = db.run(create_setup_link, SYSTEM)
         self.path = f"/setup/{self.token}/restore"

@@ -15,10 +15,10 @@ from portal.core.ids import new_id
 from portal.jobs import queue
 from portal.ops.monitoring import log_format
 from portal.web.access import PUBLIC
-from tests.identity.accounts import Browser
 from tests.support.actors import system_now
 from tests.support.app import create_test_app
 from tests.support.factories import make_account
+from tests.support.sessions import AccountBrowser
 from tests.support.worker import run_worker
 
 EMAIL = "aya@mizuki.example"
@@ -70,7 +70,7 @@ def parse_events(stream, kind=None) -> list[dict]:
 
 @pytest.mark.variation
 def test_request_id_is_logged_for_the_request_its_job_and_its_email(proxied_app, capture_log):
-    stream, browser, request_id = capture_log(log="json"), Browser(proxied_app), new_id()
+    stream, browser, request_id = capture_log(log="json"), AccountBrowser(proxied_app), new_id()
     token = browser.token("/reset")
     response = browser.client.post(
         "/reset", data={"csrf_token": token, "email": EMAIL}, headers={"X-Request-Id": request_id}
@@ -92,7 +92,7 @@ def test_request_id_is_logged_for_the_request_its_job_and_its_email(proxied_app,
 def test_application_log_contains_no_personal_data_or_credentials(
     proxied_app, capture_log, form, monkeypatch
 ):
-    stream, browser = capture_log(log=form), Browser(proxied_app)
+    stream, browser = capture_log(log=form), AccountBrowser(proxied_app)
     headers = {
         "User-Agent": PRIVATE_VALUES["agent"],
         "X-Forwarded-For": PRIVATE_VALUES["address"],

@@ -18,10 +18,10 @@ from portal.jobs import queue
 from portal.jobs.queue import Backlog
 from portal.notifications import outbox
 from portal.ops.monitoring.metrics import MetricsRecorder, get_use_case_label
-from tests.identity.accounts import Browser
 from tests.support.actors import system_now
 from tests.support.app import create_test_app
 from tests.support.factories import make_account
+from tests.support.sessions import AccountBrowser
 
 TOKEN = "a-token-for-prometheus-" + "7" * 20
 pytestmark = pytest.mark.app(migrated=True, metrics_token=TOKEN)
@@ -69,7 +69,7 @@ def test_metrics_are_not_served_without_the_correct_token(database, tmp_path, au
 
 def test_metrics_report_requests_use_cases_queues_and_checks(app):
     before = scrape_metrics(app)
-    browser = Browser(app)
+    browser = AccountBrowser(app)
     make_account("aya@mizuki.example", "水城 彩")
     browser.post("/reset", email="aya@mizuki.example")
     browser.client.get("/reset/a-token-of-somebody")

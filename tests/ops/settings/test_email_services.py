@@ -27,9 +27,8 @@ from tests.support.app import create_test_app
 from tests.support.factories import ASSOCIATION, PASSWORD, add_staff
 from tests.support.microsoft import use_microsoft
 from tests.support.notifications.relay import MailServer, running_mail_server
-from tests.support.pages import Browser
 from tests.support.servers import free_port
-from tests.support.sessions import restore_step_up
+from tests.support.sessions import AccountBrowser, restore_step_up
 
 ADMIN = "hana@alliance.example"
 PAGE = "/settings/email"
@@ -43,8 +42,8 @@ def system(**later):
     return system_actor(datetime.now(UTC) + timedelta(**later))
 
 
-def sign_in(app) -> Browser:
-    browser = Browser(app)
+def sign_in(app) -> AccountBrowser:
+    browser = AccountBrowser(app)
     browser.sign_in(ADMIN, PASSWORD)
     browser.post("/language", page="/settings", language="en")
     return browser
@@ -63,7 +62,7 @@ def settings(staffed_app):
 
 
 @pytest.fixture
-def browser(staffed_app) -> Browser:
+def browser(staffed_app) -> AccountBrowser:
     return sign_in(staffed_app)
 
 

@@ -24,9 +24,8 @@ from tests.support.factories import ASSOCIATION, PASSWORD
 from tests.support.notifications.relay import running_mail_server
 from tests.support.ops.seals import PASSPHRASE, make_certificate_file
 from tests.support.ops.settings_pages import ACCOUNT, ADMIN, MAIL, SECRET, SYSTEM, get_current
-from tests.support.pages import Browser
 from tests.support.servers import free_port
-from tests.support.sessions import restore_step_up
+from tests.support.sessions import AccountBrowser, restore_step_up
 
 
 @pytest.fixture
@@ -39,7 +38,7 @@ def list_rows() -> list:
     return db.read(lambda session, _actor: session.execute(sa.select(StoredSetting.__table__)).all(), SYSTEM)
 
 
-def upload(browser: Browser, data: bytes, status: int = 303, passphrase: str = PASSPHRASE) -> str:
+def upload(browser: AccountBrowser, data: bytes, status: int = 303, passphrase: str = PASSPHRASE) -> str:
     file = (io.BytesIO(data), "seal.p12")
     return browser.post("/settings/seal", status, page="/settings", file=file, file_password=passphrase)
 

@@ -25,7 +25,8 @@ from portal.ops.monitoring.checks import Level
 from portal.ops.settings import store
 from portal.ops.system import service
 from tests.support.actors import make_actor
-from tests.support.app import create_test_app, submit
+from tests.support.app import create_test_app
+from tests.support.client import submit
 from tests.support.databases import stamp_revision
 from tests.support.html_checks import page, text_of
 from tests.support.sessions import client_for

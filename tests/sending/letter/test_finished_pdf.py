@@ -31,7 +31,7 @@ from tests.support.campaigns import change_recipient
 from tests.support.drafting.letters import publish_pdf, upload_pdf
 from tests.support.pdf_files import make_covered_pdf, make_pdf
 from tests.support.scenarios.office import LETTER
-from tests.support.sending.secretary import Secretary
+from tests.support.sending.secretary import LetterAuthor
 
 
 @pytest.fixture
@@ -42,7 +42,7 @@ def files(app):
 
 @pytest.fixture
 def user(office_site):
-    return Secretary(office_site)
+    return LetterAuthor(office_site)
 
 
 @pytest.fixture

@@ -15,7 +15,7 @@ from portal.members.seats.service import add_seat
 from portal.rehearsal.scenario import actor_for_seat
 from tests.support.drafting.letters import WITH_ONE_DOUBT
 from tests.support.sending.review_page import LINES, enter_signers
-from tests.support.sending.secretary import Secretary
+from tests.support.sending.secretary import LetterAuthor
 
 TEXT = "Harbour Association\n12 Water Street\n\n4 May 2026\n\nRe: Fees\n\nDear Minister,\n\nPlease wait."
 COMPLETE = "4 May 2026\n\nCanal Authority\n7 Lock Street\n\nRe: Fees\n\nDear Sir,\n\nPlease wait.\n\nYours faithfully,\n\nTom Weir\nChair\n\ncc: Waterways Board"
@@ -23,7 +23,7 @@ COMPLETE = "4 May 2026\n\nCanal Authority\n7 Lock Street\n\nRe: Fees\n\nDear Sir
 
 @pytest.fixture
 def user(office_site):
-    return Secretary(office_site).start(text=TEXT, addressee="Ministry")
+    return LetterAuthor(office_site).start(text=TEXT, addressee="Ministry")
 
 
 @pytest.mark.parametrize(
@@ -68,7 +68,7 @@ def test_address_is_saved_as_corrected_and_then_not_offered(user, typed, saved):
 
 
 def test_letter_without_a_question_skips_the_parts_page_and_review_shows_the_guesses(office_site):
-    user = Secretary(office_site).start(303, text=COMPLETE)
+    user = LetterAuthor(office_site).start(303, text=COMPLETE)
     page = user.client.get(enter_signers(user.client, user.response.location.split("/")[2], lines=LINES)).text
     assert re.findall(r'<s dir="auto">(.*)</s>', page) == ["4 May 2026", "Tom Weir", "Chair"]
     assert "7 Lock Street" in page
@@ -88,7 +88,7 @@ def test_letter_without_a_question_skips_the_parts_page_and_review_shows_the_gue
     ids=["doubt", "own address", "other recipient", "other copies", "requested"],
 )
 def test_parts_page_is_shown_for_a_question(office_site, fields):
-    assert "Change the parts" in Secretary(office_site).start(**{"check_parts": "", **fields}).page
+    assert "Change the parts" in LetterAuthor(office_site).start(**{"check_parts": "", **fields}).page
 
 
 def test_block_relabelled_as_letterhead_is_not_offered(user):
@@ -103,7 +103,7 @@ def test_address_needs_permission_to_edit_the_association(office_site, office):
     person = db.run(create_person, system, email="jo@ha.example", name="Jo Ash", language="en")
     seat = db.run(add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
     office.staff = actor_for_seat(seat, system.at)
-    user = Secretary(office_site).start(text=TEXT, addressee="Ministry")
+    user = LetterAuthor(office_site).start(text=TEXT, addressee="Ministry")
     assert "own_address" not in user.fields
     user.submit(own_address="14 Water Street")
     assert not db.fetch(get_association).address

@@ -30,9 +30,9 @@ from portal.signoffs.rounds.closing import cancel_round
 from tests.support.drafting.letters import FINISHED
 from tests.support.scenarios.office import LETTER
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import JANE, YAMADA, Visitor
+from tests.support.sending.link_visitor import JANE, YAMADA, LinkVisitor
 from tests.support.sending.review_page import press
-from tests.support.sending.secretary import NEW, Secretary
+from tests.support.sending.secretary import NEW, LetterAuthor
 from tests.support.statements import record_locks
 
 BOB = "bob@acme.example"
@@ -149,7 +149,9 @@ def test_review_of_a_copy_warns_of_every_name_that_is_not_public(site, office):
     office.edit("the fees", "the fees of Acme, Inc. and Delta Ltd")
     office.send(f"ACME, Jane Smith, {JANE}\nDelta Ltd, Bob Stone, {BOB}")
     for address in (JANE, BOB):
-        code_page = Visitor(site.app, address).press("Approve and sign", title="Counsel", naming="unnamed")
+        code_page = LinkVisitor(site.app, address).press(
+            "Approve and sign", title="Counsel", naming="unnamed"
+        )
         code_page.enter_code("Confirm and sign")
     editor = site.post(office.staff, NEW, start="copy", copy=office.letter.id).location
     review = site.get(office.staff, editor.replace("/edit", "/review"))
@@ -195,15 +197,15 @@ def test_planned_title_is_stored_and_erased(office):
 def test_earlier_title_is_offered_only_after_the_code(app, office):
     office.send()
     copy(office).send()
-    before = Visitor(app)
+    before = LinkVisitor(app)
     unsigned = before.text
     before.press("Approve and sign", title="Head of Rights", naming="public").enter_code("")
     copy(office).send()
-    visitor = Visitor(app)
+    visitor = LinkVisitor(app)
     assert visitor.text == unsigned
     assert "Head of Rights" not in visitor.client.get(visitor.link).text
     visitor.press("Approve and sign", naming="public").enter_code("")
-    assert visitor.page.xpath("//input[@name='title']/@value") == ["Head of Rights"]
+    assert visitor.html.xpath("//input[@name='title']/@value") == ["Head of Rights"]
 
 
 @pytest.mark.variation
@@ -253,7 +255,7 @@ def test_draft_discarded_from_status_cannot_be_copied(site, office):
 
 @pytest.mark.variation
 def test_back_and_reload_lead_to_the_same_draft(site, office):
-    user = Secretary(site)
+    user = LetterAuthor(site)
     first = user.start(text=FINISHED, form_id="first", copy="").submit().response.location
     assert user.client.get(f"{NEW}?form_id=first").location == first
     assert "Continue with that draft" in user.start(text=FINISHED, form_id="first", copy="").page

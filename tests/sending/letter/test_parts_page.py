@@ -21,12 +21,12 @@ from portal.members.registry.service import get_association
 from portal.sending.drafts import create_letter
 from tests.support.drafting.letters import FINISHED
 from tests.support.scenarios.office import LETTER
-from tests.support.sending.secretary import Secretary
+from tests.support.sending.secretary import LetterAuthor
 
 
 @pytest.fixture
 def user(office_site):
-    return Secretary(office_site)
+    return LetterAuthor(office_site)
 
 
 def list_offered_companies(user):

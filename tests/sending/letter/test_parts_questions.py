@@ -8,7 +8,7 @@ from portal.drafting.forms.parts_page import arrange_blocks
 from portal.drafting.imports.parts import Assignment, Part
 from portal.drafting.imports.questions import list_questions
 from tests.support.drafting.letters import FINISHED, WITH_ONE_DOUBT
-from tests.support.sending.secretary import Secretary
+from tests.support.sending.secretary import LetterAuthor
 
 WITHOUT_SUBJECT = (
     "Dear Ms Reed,\n\nPlease wait for us.\n\nLocks must stay open.\n\nWe can meet.\n\nYours sincerely,"
@@ -17,7 +17,7 @@ WITHOUT_SUBJECT = (
 
 @pytest.fixture
 def user(office_site):
-    return Secretary(office_site)
+    return LetterAuthor(office_site)
 
 
 def answer(user, label):

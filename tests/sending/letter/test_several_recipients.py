@@ -8,9 +8,9 @@ from portal.drafting import service as drafting
 from portal.drafting.imports.addressees import detect_addressee
 from portal.drafting.imports.reader import import_text
 from tests.support.queued_mail import read_mail
-from tests.support.sending.link_visitor import Visitor
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sending.review_page import open_review
-from tests.support.sending.secretary import Secretary
+from tests.support.sending.secretary import LetterAuthor
 
 TEXT = "Re: Towpaths\n\nDear Ministers,\n\nPlease keep the towpaths open.\n\nYours sincerely,"
 HEAD = "Hon Ann Reed\n7 Lock Street\n\nHon Tom Weir\n2 Weir Road, Eastwick"
@@ -46,11 +46,11 @@ def test_update_without_lines_keeps_those_that_still_match():
 
 
 def test_lines_survive_an_edit_and_are_shown_to_staff_and_signers(app, office, office_site):
-    user = Secretary(office_site).start(text=f"{HEAD}\n\n{TEXT}").submit()
+    user = LetterAuthor(office_site).start(text=f"{HEAD}\n\n{TEXT}").submit()
     office.letter = db.read(drafting.get_letter, office.staff, letter_id=user.response.location.split("/")[2])
     user.start(303, f"/drafts/{office.letter.id}/edit", cc_en="Clerk")
     assert HEAD.replace("\n", "<br>") in open_review(office_site)
     office.send()
-    signer = Visitor(app)
+    signer = LinkVisitor(app)
     assert HEAD.replace("\n", "<br>") in signer.client.get(signer.link).text
     assert [line in read_mail(signer.address)[0] for line in LINES] == [True, False]

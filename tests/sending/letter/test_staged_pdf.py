@@ -13,7 +13,7 @@ from portal.drafting.imports import reader, staged_pdf
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.lib.storage.pending_uploads import PendingUploadStore
 from portal.web.installation import current_temp_files
-from tests.support.sending.secretary import Secretary
+from tests.support.sending.secretary import LetterAuthor
 
 ORIGINAL = b"%PDF with a comment"
 CLEANED = CleanedPdf(
@@ -41,7 +41,7 @@ def store(app, office):
 
 @pytest.fixture
 def user(office_site):
-    return Secretary(office_site).start(start="upload", file=(io.BytesIO(ORIGINAL), "letter.pdf"))
+    return LetterAuthor(office_site).start(start="upload", file=(io.BytesIO(ORIGINAL), "letter.pdf"))
 
 
 def confirm(user, **fields):

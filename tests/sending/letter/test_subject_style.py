@@ -17,7 +17,7 @@ from portal.letters.issuance.snapshot import build_reviewed_record
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.signoffs.corrections.classifier import find_flagged_changes
 from portal.signoffs.rounds import freezing
-from tests.support.sending.secretary import Secretary
+from tests.support.sending.secretary import LetterAuthor
 from tests.support.sending.signatories import sign
 
 TEXT = "Harbour Association\n\nBy email\n\nTo: Ms Ann Reed\n\nDear Ms Reed,\n\nPlease keep the locks open."
@@ -26,7 +26,7 @@ SOURCE = "# Locks {.unprinted}\n\nPlease wait.\n"
 
 @pytest.fixture
 def user(office_site):
-    return Secretary(office_site)
+    return LetterAuthor(office_site)
 
 
 def test_unprinted_subject_is_part_of_what_is_signed(app, office, user, visit):
@@ -35,7 +35,7 @@ def test_unprinted_subject_is_part_of_what_is_signed(app, office, user, visit):
     assert text.startswith("# Locks {.unprinted}\n\nBy email {.reference}\n\nDear")
     office.letter = db.read(drafting.get_letter, office.staff, letter_id=user.response.location.split("/")[2])
     round_, signer = office.send(), visit()
-    assert "Locks" not in "".join(signer.page.xpath("//article//text()"))
+    assert "Locks" not in "".join(signer.html.xpath("//article//text()"))
     sign(signer, naming="public")
 
     def build(session, actor):

@@ -13,7 +13,8 @@ from portal.drafting import working_copy
 from portal.drafting.docx.inside_address import format_copies
 from portal.members.registry.service import get_association
 from tests.support.drafting.word_editor import WordSimulator
-from tests.support.sending.review_page import LINES, click, enter_signers
+from tests.support.sending.review_page import LINES, enter_signers
+from tests.support.signing import click
 
 HEADS = {
     "ja": "Tidal Data, Inc.\n最高経営責任者 Robin Vale 殿",

@@ -7,7 +7,7 @@ import pytest
 
 from portal import db
 from portal.drafting import working_copy
-from tests.support.sending.review_page import click
+from tests.support.signing import click
 
 JAPANESE = "運河庁 御中\n\n運河に関する要望書\n\n運河を開放するよう求めます。"
 TEXT = "Dear Ms Reed,\n\nWe ask you to open the canal."

@@ -9,7 +9,7 @@ from portal.drafting import working_copy
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.imports.service import list_senders
 from portal.drafting.service import load_letter
-from tests.support.sending.secretary import Secretary
+from tests.support.sending.secretary import LetterAuthor
 
 PLAIN = "Re: Locks\n\nDear Sir,\n\nPlease wait for us."
 REVISED = f"{PLAIN}†\n\n† Two yards differ.\n\nYours faithfully,\n\nOwen Hale\nChair\n\nAl Roe, Director"
@@ -33,7 +33,7 @@ def read_review(user, letter_id):
 @pytest.mark.integration
 @pytest.mark.parametrize("kind", ["draft", "revision", "follow-up"])
 def test_saved_import_is_reported_until_the_next_revision(office_site, kind):
-    user = Secretary(office_site)
+    user = LetterAuthor(office_site)
     letter_id = user.start(text=f"{PLAIN} ~~Now.~~\n\nBargefolk").submit().response.location.split("/")[2]
     if kind != "draft":
         revision = publish(user, letter_id)

@@ -1,6 +1,5 @@
 """Joint issuers, locations, names in Latin script and the consents of a statement."""
 
-import html
 import io
 
 import pytest
@@ -63,7 +62,7 @@ def test_joint_issuer_survives_circulation_campaign_edit_and_revision(office_sit
 def test_stale_review_page_does_not_unmark_joint_issuers(office_site, office):
     stale, acme = open_review(office_site), office.members["Acme, Inc."]
     press(office_site, stale, 200, save_options="1", issuers=[AOZORA, acme])
-    digest = html.unescape(read_review_form(stale)["shown"][0])
+    digest = read_review_form(stale)["shown"][0]
     assert set(read_review_form(press(office_site, stale, 409, send="1", shown=digest))["issuers"]) == {
         AOZORA,
         acme,

@@ -27,7 +27,7 @@ from tests.letters.list_checks import PUBLISHED_LIST, answer_match, cite_list, r
 from tests.support.actors import make_actor
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.scenarios.office import list_rounds
-from tests.support.sending.link_visitor import Visitor
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sending.review_page import open_review, press
 
 LINES = "ACME, Jane Smith, jane@acme.example\nDelta GmbH, Dirk Roth, dirk@delta.example"
@@ -111,11 +111,11 @@ def test_signer_sees_own_marks_and_only_matches_that_counted_at_sending_are_mark
     answer(letter, acme, "Regretted")
     view = send(letter)
     answer(letter, acme, "Late", minutes=1)
-    jane = Visitor(app)
+    jane = LinkVisitor(app)
     assert "appear in the list “Open Shelf”" in jane.text
     assert "a matching creator or year" in jane.text
     assert not any(title in jane.text + json.dumps(view.frame) for title in MATCHES)
-    assert jane.sign().page.xpath("//*[@id='list-annex']//li//text()") == ["Found", "Early", "Regretted"]
+    assert jane.sign().html.xpath("//*[@id='list-annex']//li//text()") == ["Found", "Early", "Regretted"]
     jane.press("Sign with these details")
     answer(letter, acme, "Regretted", confirm=False, minutes=2)
     record, schedule = build_record(app, letter, view)
@@ -210,7 +210,7 @@ def test_officer_summary_counts_list_submitted_after_the_check(app, letter, is_c
     if is_checked:
         check(letter)
     view = send(letter)
-    Visitor(app).sign().press("Sign with these details")
+    LinkVisitor(app).sign().press("Sign with these details")
     record, schedule = build_record(app, letter, view)
     frozen = db.read(freezing.preview_issuance, letter.staff, round_id=view.id)
     contents = db.fetch(count_contents, frozen, record, schedule)

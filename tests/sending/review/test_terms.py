@@ -1,6 +1,5 @@
 """Review starts from the terms with which a letter was last sent or circulated."""
 
-import html
 from datetime import date, timedelta
 
 import lxml.html
@@ -112,7 +111,7 @@ def test_stale_review_page_does_not_revert_terms_chosen_since(office_site, offic
     stale = open_review(office_site)
     press(office_site, stale, 303, send="1", threshold="unanimity", numbered="y", **TERMS)
     office.edit("keep", "never raise")
-    digest = html.unescape(read_review_form(stale)["shown"][0])
+    digest = read_review_form(stale)["shown"][0]
     error_page = press(office_site, stale, 409, send="1", shown=digest, visibility="nothing")
     assert "" not in lxml.html.fromstring(error_page).xpath("//input[@type='checkbox']/@value")
     press(office_site, error_page, 303, send="1", note="Stronger.")

@@ -27,10 +27,10 @@ from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.lifecycle import expects_supporters
 from portal.signoffs.sign_on.models import SignOnRequest
 from portal.signoffs.sign_on.supporters import list_supporters
-from tests.signoffs.views.browsing import Page
+from tests.signoffs.views.browsing import Tab
 from tests.support.actors import anonymous_actor
 from tests.support.queued_mail import read_emails
-from tests.support.sending.sign_on_visitor import DETAILS, Visitor, open_link
+from tests.support.sending.sign_on_visitor import DETAILS, SignOnVisitor, open_link
 
 
 def list_states(office):
@@ -44,7 +44,7 @@ def path(app, office):
 
 @pytest.fixture
 def visitor(app, path):
-    return Visitor(app, path)
+    return SignOnVisitor(app, path)
 
 
 @pytest.mark.variation
@@ -69,7 +69,7 @@ def test_visitor_is_not_offered_who_has_signed(app, path, monkeypatch):
         return replace(page, round=replace(page.round, visibility="names"))
 
     monkeypatch.setattr(requests, "load_page", load_visible_page)
-    assert "Who else has signed?" not in Visitor(app, path).response.text
+    assert "Who else has signed?" not in SignOnVisitor(app, path).response.text
 
 
 def test_accepted_visitor_reaches_a_personal_link_from_the_request_page(visitor, office):
@@ -77,9 +77,9 @@ def test_accepted_visitor_reaches_a_personal_link_from_the_request_page(visitor,
     visitor.confirm()
     own_page, ids = visitor.response.request.path, office.column("SELECT id FROM sign_on_request")
     db.run(review.accept_requests, office.staff, letter_id=office.letter.id, request_ids=ids)
-    visitor.response = visitor.client.get(own_page)
+    visitor.open(own_page)
     assert "Your request was accepted" in visitor.response.text
-    assert "Tide &amp; &lt;Quay&gt; Trust" in visitor.submit()
+    assert "Tide &amp; &lt;Quay&gt; Trust" in visitor.send()
     assert visitor.response.request.path.startswith("/sign/")
 
 
@@ -135,13 +135,15 @@ def test_invalid_details_are_reported_and_kept(visitor, office):
 
 @pytest.mark.integration
 def test_changing_the_answer_updates_the_request_and_keeps_its_logo(app, office):
-    visitor = Visitor(app, open_link(office, letter_options=LetterOptions(signatories=SignatoryStyle.logos)))
+    visitor = SignOnVisitor(
+        app, open_link(office, letter_options=LetterOptions(signatories=SignatoryStyle.logos))
+    )
     visitor.ask(422, logo=(io.BytesIO(b"not an image"), "logo.png"))
     image = io.BytesIO()
     Image.new("RGB", (400, 200), "navy").save(image, "PNG")
     visitor.ask(logo=(io.BytesIO(image.getvalue()), "logo.png"))
-    assert "Harbourmaster" in visitor.submit(do="change")
-    visitor.submit(location="Nelson")
+    assert "Harbourmaster" in visitor.send(do="change")
+    visitor.send(location="Nelson")
     visitor.confirm()
     assert office.column("SELECT location FROM sign_on_request WHERE logo LIKE '%width%'") == ["Nelson"]
 
@@ -178,31 +180,31 @@ def test_closed_or_replaced_link_returns_404_and_confirms_nothing(app, office, p
 def test_requests_are_rate_limited(app, office, path, monkeypatch, kind, email, address):
     buckets = [replace(b, free=-6) if b.kind == kind else b for b in rate_limits.LIMITS["sign-on"]]
     monkeypatch.setitem(rate_limits.LIMITS, "sign-on", buckets)
-    Visitor(app, path).ask()
-    visitor = Visitor(app, path, address)
+    SignOnVisitor(app, path).ask()
+    visitor = SignOnVisitor(app, path, address)
     assert "Harbourmaster" in visitor.ask(429, email=email)
     assert int(visitor.response.headers["Retry-After"]) > 0
     assert len(read_emails("signoffs/code")) == 1
     if kind != "sign-on-letter":
-        Visitor(app, path, "192.0.2.3").ask(email="third@tide.example")
+        SignOnVisitor(app, path, "192.0.2.3").ask(email="third@tide.example")
 
 
 @pytest.mark.variation
 def test_full_queue_rejects_new_requests_and_confirmations(app, office, path, monkeypatch):
     monkeypatch.setattr(requests, "MAX_PENDING", 1)
-    first, second = Visitor(app, path), Visitor(app, path)
+    first, second = SignOnVisitor(app, path), SignOnVisitor(app, path)
     second.ask(email="other@tide.example")
     first.ask()
     first.confirm()
     assert "Too many requests are waiting" in second.confirm(409)
-    Visitor(app, path).ask(409, email="third@tide.example")
+    SignOnVisitor(app, path).ask(409, email="third@tide.example")
     assert list_states(office) == ["pending", "unconfirmed"]
 
 
 def test_wrong_codes_are_rejected_and_counted_towards_rate_limit(visitor, office):
     visitor.ask()
     for _ in range(5):
-        assert "The code is incorrect" in visitor.submit(422, email_code="wrong")
+        assert "The code is incorrect" in visitor.send(422, email_code="wrong")
     assert office.column("SELECT count FROM throttle WHERE key LIKE 'code-guess:%'") == [5]
     assert list_states(office) == ["unconfirmed"]
 
@@ -210,9 +212,9 @@ def test_wrong_codes_are_rejected_and_counted_towards_rate_limit(visitor, office
 def test_request_accepts_no_code_after_too_many_wrong_ones(visitor, monkeypatch):
     monkeypatch.setattr("portal.identity.login.emailed_codes.MAX_WRONG_CODES", 1)
     visitor.ask()
-    visitor.submit(422, email_code="wrong")
+    visitor.send(422, email_code="wrong")
     visitor.confirm(422)
-    visitor.submit(do="resend")
+    visitor.send(do="resend")
     assert "Your request has been sent" in visitor.confirm()
 
 
@@ -222,34 +224,34 @@ def read_codes():
 
 def test_reopened_link_has_the_request_until_it_is_confirmed(visitor, path):
     visitor.ask()
-    visitor.submit(do="resend")
-    visitor.response = visitor.client.get(path)
+    visitor.send(do="resend")
+    visitor.open(path)
     assert "Harbourmaster" in visitor.response.text
-    assert "Your request has been sent" in visitor.submit(email_code=read_codes()[0])
+    assert "Your request has been sent" in visitor.send(email_code=read_codes()[0])
     assert "Harbourmaster" not in visitor.client.get(path).text
 
 
 @pytest.mark.variation
 def test_browsers_share_three_codes_and_using_one_ends_all(app, office, path):
-    visitors = [Visitor(app, path) for _ in range(4)]
+    visitors = [SignOnVisitor(app, path) for _ in range(4)]
     for visitor in visitors:
         visitor.ask()
     sent = read_codes()
-    visitors[0].submit(422, email_code=sent[0])
+    visitors[0].send(422, email_code=sent[0])
     assert office.column("SELECT wrong_codes FROM sign_on_request") == [1] * 4
-    assert "Your request has been sent" in visitors[3].submit(email_code=sent[1])
-    visitors[2].submit(422, email_code=sent[2])
+    assert "Your request has been sent" in visitors[3].send(email_code=sent[1])
+    visitors[2].send(422, email_code=sent[2])
 
 
 @pytest.mark.parametrize("is_same_browser", [True, pytest.param(False, marks=pytest.mark.variation)])
 def test_code_does_not_confirm_another_address(app, visitor, path, is_same_browser):
     visitor.ask(email="mere@strasse.example")
     if is_same_browser:
-        visitor.submit(do="change")
+        visitor.send(do="change")
     else:
-        visitor = Visitor(app, path)
+        visitor = SignOnVisitor(app, path)
     visitor.ask(email="mere@straße.example")
-    visitor.submit(422, email_code=read_codes()[0])
+    visitor.send(422, email_code=read_codes()[0])
 
 
 @pytest.mark.variation
@@ -263,7 +265,7 @@ def test_typed_text_is_in_neither_code_email_nor_log(visitor, office):
 @pytest.mark.variation
 def test_response_is_the_same_for_a_member_and_an_unknown_organisation(app, path):
     def list_pages(organisation, email):
-        visitor = Visitor(app, path)
+        visitor = SignOnVisitor(app, path)
         pages = visitor.ask(organisation=organisation, email=email), visitor.confirm()
         texts = (lxml.html.fromstring(page).text_content() for page in pages)
         return [text.replace(organisation, "").replace(email, "") for text in texts]
@@ -273,7 +275,7 @@ def test_response_is_the_same_for_a_member_and_an_unknown_organisation(app, path
 
 def test_unconfirmed_requests_expire_after_a_day_and_rejected_ones_after_retention(app, office, path):
     for name in ("pending", "rejected", "unconfirmed"):
-        visitor = Visitor(app, path)
+        visitor = SignOnVisitor(app, path)
         visitor.ask(name=name, email=f"{name}@tide.example")
         if name != "unconfirmed":
             visitor.confirm()
@@ -291,7 +293,7 @@ def test_unconfirmed_requests_expire_after_a_day_and_rejected_ones_after_retenti
 
 @pytest.mark.variation
 def test_form_preselects_no_naming_and_keeps_input_when_language_changes(office, visitor):
-    page = Page(visitor.client, visitor.response)
+    page = Tab(visitor.client, visitor.response)
     assert page.value("naming") is None
     typed = DETAILS | {"naming": "unnamed"}
     page = page.press("Japanese", **typed)
@@ -304,7 +306,7 @@ def test_naming_choice_of_lapsed_request_limits_the_next_one(app, office, path, 
     visitor.confirm()
     office.edit("keep", "never raise")
     view = office.send(note="Stronger.")
-    again = Visitor(app, path)
+    again = SignOnVisitor(app, path)
     again.ask()
     again.confirm()
     ids = office.column("SELECT id FROM sign_on_request")
@@ -326,7 +328,7 @@ def test_member_is_offered_the_choice_that_its_signer_made_through_the_link(offi
 def test_revision_lapses_pending_request_and_blocks_confirming_the_old_text(app, office, path, visitor):
     visitor.ask()
     visitor.confirm()
-    late_visitor = Visitor(app, path)
+    late_visitor = SignOnVisitor(app, path)
     late_visitor.ask(email="late@tide.example")
     office.edit("keep", "never raise")
     office.send(note="Stronger.")
@@ -359,15 +361,15 @@ def test_sender_of_request_can_be_found_and_erased(visitor, office):
 @pytest.mark.variation
 def test_pasted_invisible_characters_are_removed_and_a_spelling_keeps_its_joiner(app, office, path):
     persian = "کتاب\u200cهای دریا"
-    Visitor(app, path).ask(422, organisation="Ti\u202ede")
-    Visitor(app, path).ask(organisation=persian, title="Harbour\u00admaster\u200b")
+    SignOnVisitor(app, path).ask(422, organisation="Ti\u202ede")
+    SignOnVisitor(app, path).ask(organisation=persian, title="Harbour\u00admaster\u200b")
     assert office.column("SELECT organisation || title FROM sign_on_request") == [f"{persian}Harbourmaster"]
 
 
 @pytest.mark.variation
 def test_oversized_logo_is_reported_on_the_form(app, path, monkeypatch):
     monkeypatch.setattr(requests, "get_signatory_style", lambda _frame: "logos")
-    page = Visitor(app, path).ask(422, logo=(io.BytesIO(bytes(13 << 20)), "photo.png"))
+    page = SignOnVisitor(app, path).ask(422, logo=(io.BytesIO(bytes(13 << 20)), "photo.png"))
     assert "smaller than 10 MB" in page
     assert "Harbourmaster" in page
 

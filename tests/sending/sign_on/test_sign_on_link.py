@@ -9,7 +9,7 @@ from portal.signoffs.rounds.progress import list_rounds_to_report
 from portal.signoffs.sign_on import links
 from tests.support.queued_mail import read_emails
 from tests.support.sending.review_page import open_review, press
-from tests.support.sending.sign_on_visitor import Visitor
+from tests.support.sending.sign_on_visitor import SignOnVisitor
 from tests.support.signoffs.review_form import read_review_form
 
 
@@ -42,7 +42,7 @@ def test_review_opens_link_and_offers_the_same_choice_for_a_revision(office_site
     )
     path = get_link(office).path
     assert f'value="http://localhost:8000{path}"' in office_site.get(office.staff, status)
-    assert "Open to ports." in Visitor(office_site.app, path).response.text
+    assert "Open to ports." in SignOnVisitor(office_site.app, path).response.text
     office.edit("keep", "never raise")
     page = office_site.get(office.staff, f"/drafts/{office.letter.id}/review")
     fields = read_review_form(page)
@@ -54,7 +54,7 @@ def test_review_opens_link_and_offers_the_same_choice_for_a_revision(office_site
 @pytest.mark.integration
 def test_lapsed_request_is_not_offered_a_link_that_the_revision_closes(office_site, office):
     press(office_site, open_review(office_site), 303, send="1", sign_on="y")
-    visitor = Visitor(office_site.app, get_link(office).path)
+    visitor = SignOnVisitor(office_site.app, get_link(office).path)
     visitor.ask()
     visitor.confirm()
     office.edit("keep", "never raise")
@@ -69,7 +69,7 @@ def test_review_warns_of_lapsing_request_and_replaced_link_is_not_given_out(offi
     page = open_review(office_site)
     assert "will lapse" not in page
     press(office_site, page, 303, send="1", sign_on="y")
-    visitor = Visitor(office_site.app, get_link(office).path)
+    visitor = SignOnVisitor(office_site.app, get_link(office).path)
     visitor.ask()
     visitor.confirm()
     path = db.run(links.replace_link, office.staff, letter_id=office.letter.id).path
@@ -87,7 +87,7 @@ def test_review_warns_of_lapsing_request_and_replaced_link_is_not_given_out(offi
 @pytest.mark.variation
 def test_unchanged_letter_is_sent_again_without_lapsing_or_warning(office_site, office):
     round_id = press(office_site, open_review(office_site), 303, send="1", sign_on="y").rpartition("/")[2]
-    visitor = Visitor(office_site.app, get_link(office).path)
+    visitor = SignOnVisitor(office_site.app, get_link(office).path)
     visitor.ask()
     visitor.confirm()
     db.run(cancel_round, office.staff, round_id=round_id, reason="The deadline is wrong.")
@@ -100,7 +100,7 @@ def test_unchanged_letter_is_sent_again_without_lapsing_or_warning(office_site, 
 def test_sign_on_page_hides_letter_and_reason_after_round_is_cancelled(office_site, office):
     round_id = send_with_link_only(office_site, office).rpartition("/")[2]
     db.run(cancel_round, office.staff, round_id=round_id, reason="Second thoughts.")
-    page = Visitor(office_site.app, get_link(office).path).response.text
+    page = SignOnVisitor(office_site.app, get_link(office).path).response.text
     assert "not open for signature at the moment" in page
     assert not any(text in page for text in ("Second thoughts.", "keep the fees"))
 
@@ -131,7 +131,7 @@ def test_letter_without_invited_signers_has_no_minimum(office_site, office):
         text in page + office_site.get(office.staff, "/") for text in ("Enough companies", "Quorum met")
     )
     assert not db.read(list_rounds_to_report, office.staff)
-    assert Visitor(office_site.app, get_link(office).path).response.status_code == 200
+    assert SignOnVisitor(office_site.app, get_link(office).path).response.status_code == 200
 
 
 @pytest.mark.integration

@@ -16,7 +16,7 @@ from portal.signoffs.rounds.reminders import list_supporters_to_remind
 from tests.support.queued_mail import read_mail
 from tests.support.scenarios.sign_on_desk import Desk
 from tests.support.scenarios.unticking import Unticking
-from tests.support.sending.link_visitor import Visitor
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.signoffs.review_form import read_review_form
 
 NOVA, TIDE = "pat@nova.example", "pat@tide.example"
@@ -48,7 +48,7 @@ def count_requests(letter, address):
 
 
 def sign(letter, address):
-    visitor = Visitor(letter.app, address).press("Approve and sign", title="Director", naming="public")
+    visitor = LinkVisitor(letter.app, address).press("Approve and sign", title="Director", naming="public")
     visitor.enter_code("Confirm and sign")
 
 
@@ -108,7 +108,7 @@ def test_review_is_shown_again_if_the_ticks_changed(letter):
 
 def test_supporter_that_withdrew_is_not_asked(letter):
     review = letter.save_signers({"Nova": True})
-    nova = Visitor(letter.app, NOVA).start_session()
+    nova = LinkVisitor(letter.app, NOVA).start_session()
     round_id = db.fetch(lambda session: session.query(Issue).one().round_id)
     nova.open(f"/rounds/{round_id}/withdraw").press("Withdraw")
     assert "Nova" not in letter.open_signers()[1]

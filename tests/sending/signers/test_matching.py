@@ -21,7 +21,7 @@ from portal.signoffs.rounds.frame import list_issuer_ids
 from tests.api.scenario import create_api_client
 from tests.bench.query_counter import count_queries
 from tests.support.queued_mail import read_mail
-from tests.support.sending.link_visitor import JANE, Visitor
+from tests.support.sending.link_visitor import JANE, LinkVisitor
 from tests.support.sessions import restore_step_up
 from tests.support.table_imports import import_members
 
@@ -146,7 +146,7 @@ def test_one_person_signs_for_two_companies_in_one_browser(app, office):
     restore_step_up(app)
     office.send([signer_for("Acme", JANE), signer_for("Borealis", JANE)])
     first, second = {re.search(r"/sign/[\w-]+", text)[0] for text in read_mail(JANE)}
-    visitor = Visitor(app)
+    visitor = LinkVisitor(app)
     visitor.open(first).sign()
     visitor.open(second).press("Approve and sign", title="Counsel")
     signed = office.column("SELECT member_id FROM signoff")

@@ -13,7 +13,7 @@ from portal.sending import drafts
 from tests.support.queued_mail import read_mail
 from tests.support.scenarios.status_page import ACME
 from tests.support.sending.colleagues import get_signer, set_contact, settle_endings
-from tests.support.sending.link_visitor import JANE, Visitor, revise
+from tests.support.sending.link_visitor import JANE, LinkVisitor, revise
 
 INFO = "legal@acme.example"
 ANSWER = {"title": "Counsel", "naming": "public"}
@@ -34,22 +34,22 @@ def list_names(office):
 
 def test_reader_gives_a_name_that_is_recorded_and_offered_only_after_a_code(app, office, signers):
     assert f"To {ACME}\n\n" in read_mail(INFO)[0]
-    reader = Visitor(app, INFO)
+    reader = LinkVisitor(app, INFO)
     before = reader.text
     assert "Enter your name." in reader.press("Approve and sign", **ANSWER).text
     reader.press("Approve and sign", signer_name="Ida Roe").enter_code("Confirm and sign")
     assert list_names(office) == [("Ida Roe", "Ida Roe")]
-    assert Visitor(app, INFO).text == before
+    assert LinkVisitor(app, INFO).text == before
     revise(office, lines=signers)
-    assert Visitor(app, INFO).page.xpath("//input[@name='signer_name']/@value") == [""]
-    assert reader.open(reader.link).page.xpath("//input[@name='signer_name']/@value") == ["Ida Roe"]
+    assert LinkVisitor(app, INFO).html.xpath("//input[@name='signer_name']/@value") == [""]
+    assert reader.open(reader.link).html.xpath("//input[@name='signer_name']/@value") == ["Ida Roe"]
     reader.press("Approve and sign", signer_name="Tom Ash")
     assert list_names(office)[1:] == [("Tom Ash", "Tom Ash")]
 
 
 @pytest.mark.parametrize("name", [" ", pytest.param("Ida\u202e", marks=pytest.mark.variation)])
 def test_signed_in_reader_cannot_sign_without_a_valid_name(app, office, signers, name):
-    reader = Visitor(app, INFO).start_session()
+    reader = LinkVisitor(app, INFO).start_session()
     assert reader.press("Approve and sign", signer_name=name, **ANSWER).status == 422
     assert not list_names(office)
     reader.press("Decline", reason="Not now", signer_name="")

@@ -21,7 +21,7 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, SIGNER_FIELDS, get_details
 from tests.support.arguments import circulation_arguments
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import JANE, Visitor
+from tests.support.sending.link_visitor import JANE, LinkVisitor
 
 PERSON = {"company": "Acme, Inc.", "name": "Jane Smith", "email": JANE}
 FIRST = {key: f"First {key}" for key in SIGNER_DETAILS}
@@ -130,7 +130,7 @@ def test_details_follow_the_person_to_a_new_case(office):
 def test_title_that_only_the_signer_entered_is_not_listed_again(app, office):
     """Sending that list would change what the link shows without a code, and so reveal the answer."""
     office.send([Signer(**PERSON)])
-    Visitor(app).press("Approve and sign", title="Counsel").enter_code("Confirm and sign")
+    LinkVisitor(app).press("Approve and sign", title="Counsel").enter_code("Confirm and sign")
     assert office.column("SELECT title FROM signature_request") == ["Counsel"]
     assert reopen(office) == EMPTY
 

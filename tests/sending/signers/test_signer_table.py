@@ -9,14 +9,14 @@ from portal import db
 from portal.sending.drafts import list_signers
 from portal.sending.signer_table import PAGE_SIZE
 from portal.sending.signers import MAX_SIGNERS
-from tests.support.sending.secretary import Secretary
+from tests.support.sending.secretary import LetterAuthor
 
 ACME = "Acme, Inc.; Jane Smith; jane@acme.example"
 YUHI = "Yuhi Ltd; Gen Sato; gen@yuhi.example"
 BUTTONS = {"match", "remove-row", "remove-all", "select-all", "show-page", "update-table"}
 
 
-class TableUser(Secretary):
+class TableUser(LetterAuthor):
     def __init__(self, site):
         super().__init__(site)
         self.letter_id = site.scenario.letter.id

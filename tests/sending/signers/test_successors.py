@@ -17,7 +17,7 @@ from tests.support.arguments import circulation_arguments
 from tests.support.queued_mail import read_mail
 from tests.support.scenarios.office import LETTER
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import JANE, Visitor
+from tests.support.sending.link_visitor import JANE, LinkVisitor
 from tests.support.sending.secretary import NEW
 
 pytestmark = pytest.mark.variation
@@ -42,7 +42,7 @@ def circulate_new(office, email=JANE):
 @pytest.mark.parametrize("is_ticked", [True, False])
 def test_change_signer_covers_the_ticked_cases_of_the_same_address(app, office, is_ticked):
     office.send()
-    site, acme, jane = Site(app, office), office.members["Acme, Inc."], Visitor(app)
+    site, acme, jane = Site(app, office), office.members["Acme, Inc."], LinkVisitor(app)
     letters = office.letter, circulate_new(office, EVE), circulate_new(office)
     path = f"/drafts/{letters[2].id}/signers/{acme}"
     page = site.get(office.staff, path)
@@ -83,5 +83,5 @@ def test_notice_of_failure_does_not_assume_an_answer(office):
 
 def test_comment_on_the_whole_letter_is_labelled_so(app, office):
     circulate_new(office)
-    jane = Visitor(app).press("Add comment", comment="Too long.").enter_code("Confirm and send")
+    jane = LinkVisitor(app).press("Add comment", comment="Too long.").enter_code("Confirm and send")
     assert "Subject or whole letter" in jane.text

@@ -32,7 +32,7 @@ from portal.signoffs.rounds.roll import build_roll
 from tests.support.actors import make_actor
 from tests.support.scenarios.sign_on_desk import Desk
 from tests.support.scenarios.unticking import FOUR, Unticking
-from tests.support.sending.link_visitor import Visitor
+from tests.support.sending.link_visitor import LinkVisitor
 
 ACME = "Acme, Inc."
 NO_LONGER_ASKED = "is no longer asking your company to sign this letter"
@@ -63,7 +63,7 @@ def resend_without_acme(letter):
 
 
 def sign_and_issue(letter, view, address):
-    signer = Visitor(letter.app, address)
+    signer = LinkVisitor(letter.app, address)
     signer.press("Approve and sign", title="Counsel", naming="public").enter_code("Confirm and sign")
     db.run(close_round, letter.staff, round_id=view.id)
     digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
@@ -74,7 +74,7 @@ def sign_and_issue(letter, view, address):
 @pytest.mark.parametrize("is_issued", [True, pytest.param(False, marks=pytest.mark.variation)])
 def test_link_to_the_draft_leads_to_the_supplement_that_the_company_was_added_to(letter, is_issued):
     letter.circulate()
-    jane = Visitor(letter.app)
+    jane = LinkVisitor(letter.app)
     letter.save_signers({ACME: False})
     view = letter.office.send("Delta GmbH, Dora Delta, dora@delta.example", rule="1")
     sign_and_issue(letter, view, "dora@delta.example")
@@ -95,7 +95,7 @@ def test_link_to_the_draft_leads_to_the_supplement_that_the_company_was_added_to
 
 def test_dropped_company_is_told_on_its_own_pages_after_the_code(letter):
     view = letter.office.send(FOUR)
-    jane = Visitor(letter.app).press("Approve and sign", title="Counsel", naming="public")
+    jane = LinkVisitor(letter.app).press("Approve and sign", title="Counsel", naming="public")
     case_path = f"/campaigns/{view.campaign_id}"
     assert "Taking part" in jane.enter_code("Confirm and sign").open(case_path).text
     letter.office.edit("keep", "freeze")
@@ -110,7 +110,7 @@ def test_dropped_company_is_told_on_its_own_pages_after_the_code(letter):
 @pytest.mark.variation
 def test_company_dropped_from_a_draft_is_told_after_the_code(letter):
     letter.circulate()
-    jane = Visitor(letter.app).start_session()
+    jane = LinkVisitor(letter.app).start_session()
     letter.send(letter.save_signers({ACME: False}))
     assert NO_LONGER_ASKED in jane.open(jane.link).text
     assert NO_LONGER_ASKED not in open_acme_link(letter)
@@ -236,7 +236,7 @@ def test_untick_is_discarded_with_its_edit(letter):
 @pytest.mark.parametrize("is_survivor_asked", [False, pytest.param(True, marks=pytest.mark.variation)])
 def test_drop_follows_a_merge_unless_the_survivor_was_asked(letter, is_survivor_asked):
     letter.office.send(FOUR)
-    Visitor(letter.app).sign()
+    LinkVisitor(letter.app).sign()
     letter.office.edit("keep", "freeze")
     letter.send(letter.save_signers({ACME: False}))
     survivor = (

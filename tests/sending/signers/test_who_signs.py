@@ -2,7 +2,6 @@
 
 import io
 
-import lxml.html
 import pytest
 
 from portal import db
@@ -14,11 +13,11 @@ from portal.people.listing import list_people
 from portal.sending.drafts import list_signers, save_signers
 from portal.sending.signers import Signer
 from portal.signoffs.requests import service as requests
+from tests.support.client import Page
 from tests.support.queued_mail import find_last, read_mail
-from tests.support.sending.link_visitor import Visitor, revise
-from tests.support.sending.review_page import click
+from tests.support.sending.link_visitor import LinkVisitor, revise
 from tests.support.sessions import client_for
-from tests.support.signing import read_submission
+from tests.support.signing import click
 
 IDA, BO, CY = "ida@acme.example", "bo@acme.example", "cy@lawyers.example"
 
@@ -37,9 +36,7 @@ class Staff:
 
     def submit(self, path, **fields):
         """Submit the form with an address. A field that is None is left out."""
-        page = lxml.html.fromstring(self.get(path).text)
-        _, values = read_submission(page.xpath("//form[.//input[@name='email']]//button")[0])
-        data = {name: value for name, value in (values | fields).items() if value is not None}
+        data = Page(self.get(path)).find_form("email").fill(**fields)
         assert self.client.post(path, data=data).status_code == 303
 
     def person_path(self, page, address):
@@ -86,7 +83,7 @@ def staff(app, letter):
 
 
 def hand_over(app, **fields):
-    page = Visitor(app, IDA).press("Ask someone else to sign").enter_code()
+    page = LinkVisitor(app, IDA).press("Ask someone else to sign").enter_code()
     return page.press("Send request", name="Bo Ek", email=BO, **fields)
 
 
@@ -174,7 +171,7 @@ def test_hand_over_keeps_the_companys_signer_and_the_request_for_the_list(app, s
     staff.plan().send()
     target = {"letter_id": staff.office.letter.id, "member_id": staff.acme}
     db.run(requests.request_works, staff.office.staff, name="Cy Law", email=CY, **target)
-    helper = Visitor(app, CY)
+    helper = LinkVisitor(app, CY)
     assert "Ida Voss will sign the company’s future letters." in hand_over(app).text
     assert (staff.signers, helper.open(helper.link).status) == ((BO, IDA), 200)
 
@@ -201,7 +198,7 @@ def test_new_contact_ends_the_earlier_ones_access_after_a_blank(staff):
 def test_promoted_colleague_keeps_their_link_and_is_not_copied_once_replaced(app, staff):
     staff.edit("new", BO, email=BO)
     staff.plan().send()
-    colleague = Visitor(app, BO)
+    colleague = LinkVisitor(app, BO)
     staff.change_signer(BO)
     assert "Approve and sign" in colleague.open(colleague.link).text
     staff.change_signer(CY)
@@ -223,7 +220,7 @@ def test_pasted_address_that_was_corrected_is_used_only_if_typed_again(staff, ed
 def test_colleague_is_led_to_submit_a_short_list(app, staff):
     staff.edit("new", BO, email=BO)
     staff.plan().send()
-    page = Visitor(app, BO).press("Upload your works list")
+    page = LinkVisitor(app, BO).press("Upload your works list")
     file = io.BytesIO(b"Title\nCloud Station\nPaper Moon"), "works.csv"
     page.press("Continue", email_code=find_last(BO, r"(?m)^\s*(\d{6})\s*$"), file=file)
     assert "Submit this list" in page.text
@@ -233,8 +230,8 @@ def test_colleague_is_led_to_submit_a_short_list(app, staff):
 def test_colleague_sees_how_many_have_signed_on_a_page_without_nested_forms(app, staff):
     staff.edit("new", BO, email=BO)
     staff.plan().send()
-    colleague = Visitor(app, BO)
-    assert not colleague.page.xpath("//form//form")
+    colleague = LinkVisitor(app, BO)
+    assert not colleague.html.xpath("//form//form")
     assert "Signed so far" in colleague.press("View your company’s answer").enter_code().text
 
 

@@ -25,7 +25,7 @@ def test_signer_who_was_replaced_for_one_letter_is_offered_no_answer(acme):
     path = f"/rounds/{acme.round.id}/sign"
     jane.open(path)
     change_signer(acme, future_letters=[])
-    assert "You are no longer" in jane.post(f"{acme.works_path}/rows/new", title="Paper Moon").text
+    assert "You are no longer" in jane.force(f"{acme.works_path}/rows/new", title="Paper Moon").text
     assert "Rin Oda was asked to sign" in jane.open(path).text
     assert not jane.has_field("naming")
     assert "Review and sign" not in jane.open("/").text
@@ -102,5 +102,5 @@ def test_only_the_company_admin_who_was_asked_accepts_the_signer_role(acme):
         acme.send(lines=f"ACME, Rin Oda, {RIN}")
     acme.send()
     path = f"/rounds/{acme.round.id}/sign"
-    assert "Jane Smith was asked to sign" in rin.post(path, do="accept_invitation").text
+    assert "Jane Smith was asked to sign" in rin.force(path, do="accept_invitation").text
     assert RECORDED in jane.open(path).press("Accept invitation").approve().text

@@ -17,13 +17,14 @@ from portal.letters.issuance import approval
 from portal.letters.pdf.approval import ApprovalDetails
 from portal.letters.pdf.letter import render_text_pdf
 from portal.signoffs.answers import exhibits
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 from tests.support.factories import configure
 from tests.support.letters.form_records import RECORD
 from tests.support.pdf.poppler import extract_pdf_pages, extract_pdf_text, strip_whitespace
 from tests.support.pdf_files import make_pdf
 from tests.support.rows import execute
-from tests.support.sending.link_visitor import YAMADA, Visitor, circulate
+from tests.support.sending.link_visitor import YAMADA, LinkVisitor, circulate
 
 pytestmark = pytest.mark.integration
 
@@ -49,50 +50,50 @@ def case(app, letter):
 
 def download(visitor, path=None):
     """Return the text and the number of images of the PDF that the visitor's link offers."""
-    path = path or visitor.open(visitor.link).page.xpath("//main//a[contains(@href, '.pdf')]/@href")[0]
+    path = path or visitor.open(visitor.link).html.xpath("//main//a[contains(@href, '.pdf')]/@href")[0]
     pdf = visitor.client.get(path).data
     return " ".join(extract_pdf_text(pdf).split()), pdf.replace(b" ", b"").count(b"/Subtype/Image")
 
 
 def test_signing_page_describes_a_confidential_exhibit_only_after_the_code(app, case):
     case.send()
-    anonymous, jane = Visitor(app), Visitor(app).start_session()
-    texts = [visitor.open(visitor.link).page.text_content() for visitor in (anonymous, jane)]
+    anonymous, jane = LinkVisitor(app), LinkVisitor(app).start_session()
+    texts = [visitor.open(visitor.link).html.text_content() for visitor in (anonymous, jane)]
     assert [("teal" in text, "maroon" in text) for text in texts] == [(True, False), (True, True)]
     assert [text.count("Time captured") for text in texts] == [1, 2]
 
 
 def test_exhibits_are_not_folded_away(app, case):
     case.send()
-    for visitor in (Visitor(app), Visitor(app).start_session()):
-        (exhibit,) = visitor.open(visitor.link).page.xpath("//main//li[contains(., 'teal')]")
+    for visitor in (LinkVisitor(app), LinkVisitor(app).start_session()):
+        (exhibit,) = visitor.open(visitor.link).html.xpath("//main//li[contains(., 'teal')]")
         assert not exhibit.xpath("ancestor::details")
 
 
 def test_works_page_says_when_the_signature_is_still_missing(app, case):
     case.send()
     jane, path = (
-        Visitor(app).press("Upload your works list").enter_code(),
+        LinkVisitor(app).press("Upload your works list").enter_code(),
         f"/campaigns/{case.letter.campaign_id}/works",
     )
-    assert "has not signed yet" in jane.upload().open(path).page.text_content()
+    assert "has not signed yet" in jane.upload().open(path).html.text_content()
     jane.open(jane.link).press("Approve and sign", title="Counsel")
-    assert "has not signed yet" not in jane.open(path).page.text_content()
+    assert "has not signed yet" not in jane.open(path).html.text_content()
 
 
 @pytest.mark.parametrize("stage", ["comments", "signing"])
 def test_own_works_and_confidential_exhibits_need_the_code(app, case, stage):
     circulate(case)
-    jane = Visitor(app).press("Upload your works list").enter_code().upload()
+    jane = LinkVisitor(app).press("Upload your works list").enter_code().upload()
     if stage == "signing":
         case.send()
-    text, images = download(Visitor(app))
+    text, images = download(LinkVisitor(app))
     assert all(part in text for part in (f"Deadline for {stage}", "Authorisation to send", "teal", "Annex B"))
     assert ("Paper Moon" in text, "maroon" in text, images) == (False, False, 1)
     assert download(jane, f"{jane.link}/preview.pdf") == (text, images)
     text, images = download(jane)
     assert ("Paper Moon" in text, "maroon" in text, images) == (True, True, 2)
-    other = Visitor(app, YAMADA)
+    other = LinkVisitor(app, YAMADA)
     with other.client.session_transaction() as cookie:
         cookie["language"] = "en"
     assert "Paper Moon" not in download(other.start_session())[0]
@@ -102,17 +103,17 @@ def test_own_works_and_confidential_exhibits_need_the_code(app, case, stage):
 def test_exhibit_with_a_withheld_description_has_only_its_number(app, case, monkeypatch, module):
     case.send()
     monkeypatch.setattr(module, "is_withheld", lambda *args: "teal" in str(args[-1]))
-    text, images = download(Visitor(app).start_session())
+    text, images = download(LinkVisitor(app).start_session())
     assert ("teal" in text, "maroon" in text, images) == (False, True, 1)
     assert "Exhibit 1 is not reproduced." in text
     assert text.count("Captured") == 1
-    assert "Annex B: Exhibits" in download(Visitor(app))[0]
+    assert "Annex B: Exhibits" in download(LinkVisitor(app))[0]
 
 
 def test_link_shows_no_exhibit_at_strict_assurance(app, case):
     case.send()
     configure(assurance="strict")
-    text, images = download(Visitor(app))
+    text, images = download(LinkVisitor(app))
     assert ("lighthouse" in text, "Captured" in text, images) == (False, False, 0)
 
 
@@ -148,7 +149,7 @@ def test_enclosure_needs_only_a_title_and_a_file_and_states_no_capture_time(app,
     (exhibit,) = db.read(evidence.list_exhibits, letter.staff, campaign_id=letter.letter.campaign_id)
     assert (exhibit.has_capture_time, exhibit.captured_at) == (False, exhibit.added_at)
     letter.send()
-    jane = Visitor(app).start_session()
-    for text in (jane.open(jane.link).page.text_content(), download(jane)[0]):
+    jane = LinkVisitor(app).start_session()
+    for text in (jane.open(jane.link).html.text_content(), download(jane)[0]):
         assert "Survey" in text
         assert not re.search("Time captured|Captured", text)

@@ -14,12 +14,12 @@ from portal.letters import supplements
 from portal.rehearsal.scenario import seal_letter
 from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.rounds.closing import close_round
-from tests.signoffs.views.browsing import Page
+from tests.signoffs.views.browsing import Tab
 from tests.support.actors import make_actor
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.queued_mail import read_mail
 from tests.support.rows import execute
-from tests.support.sending.link_visitor import JANE, Visitor, circulate
+from tests.support.sending.link_visitor import JANE, LinkVisitor, circulate
 from tests.support.sending.signatories import sign
 
 DIRK, DANA = "dirk@delta.example", "dana@delta.example"
@@ -41,7 +41,7 @@ def case(letter):
 
 def test_featured_company_confirms_its_sentence_after_the_code(app, case):
     case.send(LINES)
-    jane = Visitor(app)
+    jane = LinkVisitor(app)
     assert "Members include" not in jane.text
     sign(jane, works_titles="Paper Moon")
     assert case.column("SELECT id FROM signoff") == []
@@ -55,9 +55,9 @@ def test_featured_company_confirms_its_sentence_after_the_code(app, case):
 @pytest.mark.integration
 def test_other_signers_have_no_extra_step(app, case):
     case.send(LINES)
-    assert sign(Visitor(app, DANA)).path.startswith("/signoffs/")
-    assert sign(Visitor(app, DIRK), naming="unnamed").path.startswith("/signoffs/")
-    jane = Visitor(app).start_session()
+    assert sign(LinkVisitor(app, DANA)).path.startswith("/signoffs/")
+    assert sign(LinkVisitor(app, DIRK), naming="unnamed").path.startswith("/signoffs/")
+    jane = LinkVisitor(app).start_session()
     assert SENTENCE in jane.text
     assert jane.press("Approve and sign", title="Counsel").path.startswith("/signoffs/")
 
@@ -69,7 +69,7 @@ def test_approval_pdf_has_only_the_own_sentence_and_only_after_the_code(app, cas
         circulate(case, LINES)
     else:
         case.send(LINES)
-    jane = Visitor(app).start_session()
+    jane = LinkVisitor(app).start_session()
     bare, own = (
         " ".join(extract_pdf_text(jane.client.get(path).data).split())
         for path in (f"{jane.link}/preview.pdf", f"/drafts/{case.letter.id}/approval.pdf")
@@ -82,8 +82,8 @@ def test_approval_pdf_has_only_the_own_sentence_and_only_after_the_code(app, cas
 @pytest.mark.integration
 def test_issued_letter_shows_the_sealed_paragraph_that_the_reader_may_see(app, case):
     view = case.send(LINES, rule="1")
-    jane = sign(Visitor(app), works_titles="paper moon").press("Sign with these details")
-    dirk = Visitor(app, DIRK).start_session()
+    jane = sign(LinkVisitor(app), works_titles="paper moon").press("Sign with these details")
+    dirk = LinkVisitor(app, DIRK).start_session()
     db.run(close_round, case.staff, round_id=view.id)
     digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
     db.run(countersign_letter, case.staff, round_id=view.id, **digests)
@@ -91,12 +91,12 @@ def test_issued_letter_shows_the_sealed_paragraph_that_the_reader_may_see(app, c
     (issue_id,) = case.column("SELECT id FROM letter_issue")
 
     def read(visitor):
-        return visitor.open(visitor.link).page.xpath("//article/p[contains(., 'holds the rights')]/text()")
+        return visitor.open(visitor.link).html.xpath("//article/p[contains(., 'holds the rights')]/text()")
 
     sealed = ["This letter has been approved by Acme, Inc. (which holds the rights in “paper moon”)."]
     assert (read(jane), read(dirk)) == (sealed, [])
     db.run(letters.publish_issue, case.staff, issue_id=issue_id, confirmed=True)
-    assert (read(dirk), read(Visitor(app))) == (sealed, [])
+    assert (read(dirk), read(LinkVisitor(app))) == (sealed, [])
     acme = make_actor(
         Role.signatory, member_id=case.members["Acme, Inc."], person_id=case.staff.person_id, at=case.staff.at
     )
@@ -107,7 +107,7 @@ def test_issued_letter_shows_the_sealed_paragraph_that_the_reader_may_see(app, c
 @pytest.mark.integration
 def test_recorded_answer_shows_the_sentence_and_covers_typed_titles(office_site, case):
     view, staff = case.send(LINES), office_site.client(case.staff)
-    form = Page(staff, staff.get(f"/rounds/{view.id}/heard/{case.members['Acme, Inc.']}"))
+    form = Tab(staff, staff.get(f"/rounds/{view.id}/heard/{case.members['Acme, Inc.']}"))
     fields = {"pasted": "Yes.", "naming": "public", "listing": "public", "works_titles": "Sun"}
     with time_machine.travel(timedelta(minutes=2)):
         form.press("Record approval and authority to send", **fields)

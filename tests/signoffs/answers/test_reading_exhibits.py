@@ -9,10 +9,10 @@ from portal.campaigns.sharing import hide
 from portal.evidence import service as evidence
 from portal.evidence.models import Exhibit
 from tests.support.app import client_of
+from tests.support.client import Page
 from tests.support.factories import configure
 from tests.support.rows import execute
-from tests.support.sending.link_visitor import Visitor, circulate
-from tests.support.signing import read_submission
+from tests.support.sending.link_visitor import LinkVisitor, circulate
 
 pytestmark = pytest.mark.integration
 STAGES = ["signing", pytest.param("comments", marks=pytest.mark.variation)]
@@ -52,8 +52,8 @@ def send(case, stage):
 def read_files(visitor):
     """Return the files that the visitor can open, and check that the page links to exactly those."""
     visitor.open(visitor.link)
-    pdf = visitor.page.xpath("//main//a[contains(@href, '.pdf')]/@href")[0]
-    links = visitor.page.xpath("//main//a[contains(@href, 'exhibit=')]/@href")
+    pdf = visitor.html.xpath("//main//a[contains(@href, '.pdf')]/@href")[0]
+    links = visitor.html.xpath("//main//a[contains(@href, 'exhibit=')]/@href")
     responses = [visitor.client.get(f"{pdf}{'&' if '?' in pdf else '?'}exhibit={n}") for n in (*"1234", "x")]
     assert {response.status_code for response in responses} <= {200, 404}
     files = [response.text for response in responses if response.status_code == 200]
@@ -64,7 +64,7 @@ def read_files(visitor):
 @pytest.mark.parametrize("stage", STAGES)
 def test_link_opens_an_enclosure_and_other_files_need_only_the_code(app, case, stage):
     send(case, stage)
-    jane = Visitor(app)
+    jane = LinkVisitor(app)
     assert read_files(jane) == ["survey"]
     assert ("The capture" in jane.text, "The accounts" in jane.text) == (True, False)
     assert read_files(jane.press("View exhibits").enter_code()) == ["survey", "capture", "accounts"]
@@ -76,7 +76,7 @@ def test_removing_or_hiding_an_exhibit_closes_its_file(app, case):
     case.send()
     db.run(evidence.remove_exhibit, case.staff, exhibit_id=f"{1:032}")
     db.run(lambda session, _actor: hide(session, case.letter.campaign_id, "capture.pdf"), case.staff)
-    for visitor, files in ((Visitor(app), []), (Visitor(app).start_session(), ["accounts"])):
+    for visitor, files in ((LinkVisitor(app), []), (LinkVisitor(app).start_session(), ["accounts"])):
         assert read_files(visitor) == files
         assert "has removed this exhibit" in visitor.text
         assert "Exhibit 2: This exhibit’s file is not shared" in visitor.text
@@ -90,13 +90,13 @@ def test_link_loses_an_enclosure_that_is_restricted_after_sending(app, case, cha
         configure(assurance="strict")
     else:
         db.run(evidence.edit_exhibit, case.staff, exhibit_id=f"{1:032}", addressee_only=True)
-    assert read_files(Visitor(app)) == []
+    assert read_files(LinkVisitor(app)) == []
 
 
 @pytest.mark.variation
 def test_company_that_has_left_opens_no_more_than_a_link(app, case):
     case.send()
-    jane = Visitor(app).start_session()
+    jane = LinkVisitor(app).start_session()
     execute(sa.text("UPDATE participation SET state = 'left'"))
     assert read_files(jane) == ["survey"]
 
@@ -105,13 +105,13 @@ def test_status_offers_to_send_an_exhibit_that_was_added_during_signing(app, let
     first, staff = letter.send(), client_of(app, letter.staff)
     assert "Send the current exhibits" not in staff.get(f"/rounds/{first.id}").text
     add_exhibit(app, letter, 1, "survey", is_enclosure=True)
-    assert Visitor(app).client.get(f"{Visitor(app).link}/preview.pdf?exhibit=1").status_code == 404
+    assert LinkVisitor(app).client.get(f"{LinkVisitor(app).link}/preview.pdf?exhibit=1").status_code == 404
     status = lxml.html.fromstring(staff.get(f"/rounds/{first.id}").text)
     (path,) = status.xpath("//a[normalize-space()='Send the current exhibits']/@href")
-    review = lxml.html.fromstring(staff.get(path).text)
-    assert "The survey" in review.text_content()
-    action, values = read_submission(review.xpath("//button[@name='send']")[0])
+    review = Page(staff.get(path))
+    assert "The survey" in review.html.text_content()
+    action, values = review.read_button(review.html.xpath("//button[@name='send']")[0])
     response = staff.post(action, data=values, follow_redirects=True)
     assert response.status_code == 200
     assert "Send the current exhibits" not in response.text
-    assert read_files(Visitor(app)) == ["survey"]
+    assert read_files(LinkVisitor(app)) == ["survey"]

@@ -16,7 +16,7 @@ from portal.signoffs.requests.stage import build_round_stage
 from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
 from tests.support.queued_mail import read_mail
 from tests.support.scenarios.signer_names import ANSWER, SignerNames
-from tests.support.sending.link_visitor import JANE, Visitor, revise
+from tests.support.sending.link_visitor import JANE, LinkVisitor, revise
 from tests.support.sessions import client_for
 
 NEW = "Jane Smyth"
@@ -28,7 +28,7 @@ def case(app, office):
 
 
 def test_signer_corrects_their_name_only_with_a_code(app, case):
-    signer = Visitor(app)
+    signer = LinkVisitor(app)
     before = signer.text
     assert "You are signing as Jane Smith." in before
     signer.press("Approve and sign", signer_name=NEW, **ANSWER)
@@ -41,15 +41,15 @@ def test_signer_corrects_their_name_only_with_a_code(app, case):
         "Jane Smith",
     )
     assert case.get_member().contact_name == "Jane Smith"
-    assert Visitor(app).text == before
+    assert LinkVisitor(app).text == before
     assert not case.list_warnings()
 
 
 @pytest.mark.variation
 def test_correction_is_offered_after_the_code_for_a_revised_letter_and_can_be_cleared(app, office, case):
-    Visitor(app).start_session().press("Approve and sign", signer_name=NEW, **ANSWER)
+    LinkVisitor(app).start_session().press("Approve and sign", signer_name=NEW, **ANSWER)
     revise(office, lines=case.lines)
-    signer = Visitor(app)
+    signer = LinkVisitor(app)
     assert NEW not in signer.text
     signer.press("Approve and sign", **ANSWER).enter_code("Confirm and sign")
     assert f"You are signing as {NEW}." in signer.text
@@ -72,7 +72,7 @@ def test_withdrawal_and_later_emails_use_the_corrected_name(app, office, case):
     signer.open(f"/rounds/{case.round.id}/withdraw").press("Withdraw")
     assert case.list_receipts()[-1]["evidence"]["person"]["name"] == NEW
     revise(office, lines=case.lines)
-    Visitor(app).start_session()
+    LinkVisitor(app).start_session()
     emails = read_mail(JANE)[before:]
     assert len(emails) >= 3  # The receipt, the new request and the code.
     assert all(NEW in text and "Jane Smith" not in text for text in emails)
@@ -110,7 +110,7 @@ def test_staff_are_offered_the_corrected_name_for_the_contact(app, office, case)
 
 @pytest.mark.variation
 def test_invalid_correction_is_refused_before_the_code(app, case):
-    signer = Visitor(app).press("Approve and sign", signer_name="Jane\u202e", **ANSWER)
+    signer = LinkVisitor(app).press("Approve and sign", signer_name="Jane\u202e", **ANSWER)
     assert signer.status == 422
     assert "hidden control characters" in signer.text
 
@@ -120,7 +120,7 @@ def test_name_that_staff_correct_applies_once_the_signer_confirms_it(app, case):
     receipts = case.list_receipts()
     case.correct(NEW)
     assert "Please confirm your name" in read_mail(JANE)[-1]
-    assert "Confirm name" not in Visitor(app).text
+    assert "Confirm name" not in LinkVisitor(app).text
     signer.open(signer.link).follow("Confirm name").press("Confirm name")
     assert "Only the person who signed" in signer.text
     (warning,) = case.list_warnings()

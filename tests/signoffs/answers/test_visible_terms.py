@@ -45,7 +45,7 @@ def test_wording_without_the_recipient_mentions_only_typos(site, monkeypatch):
 
 def test_sign_on_page_shows_copies_and_correctable_details(app, office):
     change_recipient(office.staff, office.letter.campaign_id, cc=["The Daily Courier"])
-    visitor = sign_on_visitor.Visitor(app, sign_on_visitor.open_link(office))
+    visitor = sign_on_visitor.SignOnVisitor(app, sign_on_visitor.open_link(office))
     text = read_unfolded(lxml.html.fromstring(visitor.response.text))
     assert "The Daily Courier" in text
     assert ADDRESS in text

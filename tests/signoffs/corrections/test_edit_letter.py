@@ -28,9 +28,9 @@ from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from tests.support.actors import make_actor
 from tests.support.campaigns import change_recipient
+from tests.support.client import Page
 from tests.support.notifications.queue import enter_server
 from tests.support.queued_mail import read_mail
-from tests.support.scenarios.shared_draft import read_form
 from tests.support.sending.link_visitor import JANE
 
 pytestmark = pytest.mark.both_databases
@@ -363,8 +363,8 @@ def test_name_greeting_and_address_are_corrected_together(office_site, method):
         assert "will not change" not in page
         page, typed = submit_editor(vote, page), {}
     elif method == "exported file":
-        url, values = read_form(
-            office_site.client(vote.staff).get(f"{vote.draft}/edit"), "Download Word file"
+        url, values = Page(office_site.client(vote.staff).get(f"{vote.draft}/edit")).read_button(
+            "Download Word file"
         )
         exported = office_site.client(vote.staff).post(url, data=values).data
         file = io.BytesIO()

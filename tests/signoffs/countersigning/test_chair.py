@@ -14,13 +14,13 @@ from portal.members.invitations.officers import list_invited_officers, remind_in
 from portal.members.invitations.service import invite_person
 from portal.members.seats import service as seats
 from portal.signoffs.rounds.closing import close_round
-from tests.signoffs.views.browsing import Page
+from tests.signoffs.views.browsing import Tab
 from tests.support.actors import make_actor
 from tests.support.app import client_of
 from tests.support.factories import configure
 from tests.support.queued_mail import read_mail
 from tests.support.scenarios.office import ROLES
-from tests.support.sending.link_visitor import JANE, Visitor, circulate
+from tests.support.sending.link_visitor import JANE, LinkVisitor, circulate
 from tests.support.sessions import client_for
 from tests.support.stubs import replace_function
 
@@ -54,7 +54,7 @@ def invite_officer(office, email=JANE, name="Jane Smith"):
 def test_approval_renews_the_invitation_of_an_officer_who_is_needed(app, office, needed, is_renewed):
     invite_officer(office)
     sent = office.send(f"ACME, Jane Smith, {JANE}", officers_needed=needed)
-    Visitor(app).sign()
+    LinkVisitor(app).sign()
     db.run(close_round, office.staff, round_id=sent.id)
     assert ("is ready for you to countersign" in "".join(read_mail(JANE))) is is_renewed
 
@@ -113,7 +113,7 @@ def test_officers_strict_link_offers_to_switch_company(app, office):
     add_seat(office, Role.signatory, office.members["Acme, Inc."])
     officer = client_for(app, *add_seat(office, Role.officer))
     office.send(f"ACME, Jane Smith, {JANE}", rule="1")
-    page = officer.get(Visitor(app).link, follow_redirects=True).text
+    page = officer.get(LinkVisitor(app).link, follow_redirects=True).text
     assert ("Switch company" in page, "/sign-in?" in page, "Sign in to" in page) == (True, False, False)
 
 
@@ -134,13 +134,13 @@ def test_each_role_shows_the_others_task_only_if_the_session_may_act_for_it(app,
     assert "Waiting for you" not in officer.get("/").text, "no invitation has proved this address"
     signer = client_for(app, *add_seat(office, Role.signatory, office.members["Acme, Inc."]))
     assert officer.get("/").text.count("Waiting for you at") == 1
-    Visitor(app, "orla@boyne.example").sign()
+    LinkVisitor(app, "orla@boyne.example").sign()
     db.run(
         close_round,
         make_actor(*ROLES, person_id=office.staff.person_id, at=datetime.now(UTC)),
         round_id=view.id,
     )
-    company_page = Page(signer, signer.get("/"))
+    company_page = Tab(signer, signer.get("/"))
     referrer = {
         "Referer": f"http://localhost/rounds/{view.id}/sign?acting_for={office.members['Acme, Inc.']}"
     }

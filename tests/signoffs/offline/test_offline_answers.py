@@ -22,7 +22,7 @@ from portal.signoffs.requests import service as requests
 from portal.web.jinja.filters import get_user_timezone
 from tests.support.queued_mail import read_mail
 from tests.support.scenarios.office import LETTER
-from tests.support.sending.link_visitor import JANE, YAMADA, Visitor
+from tests.support.sending.link_visitor import JANE, YAMADA, LinkVisitor
 
 pytestmark = pytest.mark.integration
 BRIAN, ORLA = "brian@boyne.example", "orla@boyne.example"
@@ -81,7 +81,7 @@ def test_answer_is_confirmed_after_a_change_of_signer(app, office, record):
     record(view, boyne, confirm="y")
     receipt = get_receipt_path(view, boyne)
     assert "has been recorded" in read_mail(ORLA)[-1]
-    assert Visitor(app, ORLA).start_session().page.xpath("//a[@href=$path]", path=receipt)
+    assert LinkVisitor(app, ORLA).start_session().html.xpath("//a[@href=$path]", path=receipt)
 
 
 def test_only_a_lone_staff_user_confirms_in_one_step(office_site, office, record):

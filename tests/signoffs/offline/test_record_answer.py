@@ -14,10 +14,10 @@ from portal.signoffs.signed_works.confirmation import report_unsigned_list
 from portal.signoffs.signed_works.earlier_lists import provide_list
 from portal.signoffs.signed_works.signing_list import parse_titles
 from portal.works.formats.doubts import UNANSWERED
-from tests.signoffs.views.browsing import Page, answer_questions, read_questions
+from tests.signoffs.views.browsing import Tab, answer_questions, read_questions
 from tests.support.queued_mail import read_mail
 from tests.support.scenarios.office import ACME, KIM, LINES, ORLA, add_second_staff
-from tests.support.sending.link_visitor import JANE, Visitor, revise
+from tests.support.sending.link_visitor import JANE, LinkVisitor, revise
 from tests.support.sending.signatories import list_signatories
 
 pytestmark = pytest.mark.integration
@@ -35,13 +35,13 @@ def send(office, **changes):
 
 
 def find_links(staff, view):
-    status = Page(staff, staff.get(f"/rounds/{view.id}"))
+    status = Tab(staff, staff.get(f"/rounds/{view.id}"))
     return status.html.xpath("//tr[contains(th, $name)]//a[starts-with(., 'Record answer')]/@href", name=ACME)
 
 
 def open_form(staff, view):
     (path,) = find_links(staff, view)
-    return Page(staff, staff.get(path))
+    return Tab(staff, staff.get(path))
 
 
 def count_visible_words(page):
@@ -71,7 +71,7 @@ def test_emailed_yes_takes_one_short_form_and_a_colleague_confirms_it(office_sit
     assert f'href="/rounds/{view.id}/heard"' in staff.get(f"/rounds/{view.id}").text
 
     (link,) = re.findall(r"/heard/\w+", read_mail(KIM)[-1])
-    evidence = Page(office_site.client(colleague), office_site.client(colleague).get(link))
+    evidence = Tab(office_site.client(colleague), office_site.client(colleague).get(link))
     assert EMAIL in evidence.text
     evidence.press("Confirm answer")
     answer = get_answer(office, view)
@@ -113,7 +113,7 @@ def test_time_is_not_offered_once_the_letter_has_changed(office, staff):
 def test_time_is_not_offered_after_a_withdrawal(app, office, staff):
     view = send(office)
     open_form(staff, view).press(APPROVE, pasted=EMAIL)
-    Visitor(app).start_session().follow("Withdraw answer").press("Withdraw")
+    LinkVisitor(app).start_session().follow("Withdraw answer").press("Withdraw")
     assert not open_form(staff, view).value("at")
 
 
@@ -142,16 +142,16 @@ def test_company_changes_its_naming_by_signing(app, office, staff):
     view = send(office)
     open_form(staff, view).press(APPROVE, pasted=EMAIL, naming="public")
     assert "sign it while signing is open" in " ".join(read_mail(JANE)[-1].split())
-    Visitor(app).start_session().press("Approve and sign", title="Counsel", naming="unnamed")
+    LinkVisitor(app).start_session().press("Approve and sign", title="Counsel", naming="unnamed")
     assert get_answer(office, view).consents.naming == "unnamed"
 
 
 def test_company_keeps_its_name_off_the_letter_after_signing_has_closed(app, office_site, office, staff):
     view = office.send(f"ACME, Jane Smith, {JANE}\nBoyne, Orla Byrne, {ORLA}", rule="1/2")
-    Visitor(app, ORLA).sign()
+    LinkVisitor(app, ORLA).sign()
     open_form(staff, view).press(APPROVE, office="Counsel", pasted=EMAIL, naming="public")
     assert "select “Make our name more private”" in " ".join(read_mail(JANE)[-1].split())
-    jane = Visitor(app)
+    jane = LinkVisitor(app)
     office_site.post(office.staff, f"/rounds/{view.id}/close", page=f"/rounds/{view.id}")
     assert office.column("SELECT state FROM round") == ["carried"]
     assert len(list_signatories(app, office)) == 2
@@ -209,13 +209,12 @@ def test_approved_letter_leads_to_reopening_and_keeps_a_typed_form(app, office_s
     view = office.send(
         f"ACME, Jane Smith, {JANE}\nBoyne, Orla Byrne, {ORLA}", rule="1/2", pause_at_deadline=True
     )
-    Visitor(app, ORLA).sign()
+    LinkVisitor(app, ORLA).sign()
     form = open_form(staff, view)
     office_site.post(office.staff, f"/rounds/{view.id}/close", page=f"/rounds/{view.id}")
     late = form.press(APPROVE, office="Counsel", pasted=EMAIL, naming="public")
     assert (late.status, late.value("pasted").strip()) == (422, EMAIL)
     reopening = form.open(form.path)
-    reopening.path = staff.get(form.path).location  # A browser posts to the URL with its query.
     assert reopening.press("Reopen signing").path == form.path
     late.press(APPROVE)
     assert get_answer(office, view).approves
@@ -246,7 +245,7 @@ def test_yes_with_titles_to_follow_makes_no_listing_choice(app, letter, staff, b
         assert "earlier choice" not in page.text
         page.press(APPROVE, works_titles="Sun\nMoon", listing="public", at=form.value("at"), **fields)
     else:
-        jane = Visitor(app).press("Approve and sign", works_titles="Sun\nMoon", naming="public")
+        jane = LinkVisitor(app).press("Approve and sign", works_titles="Sun\nMoon", naming="public")
         assert "allowed less" not in jane.enter_code("Confirm and sign").text
     answer = get_answer(letter, view)
     assert (answer.works, answer.consents.listing) == (2, "public")

@@ -30,18 +30,17 @@ from portal.web.access import PUBLIC, get_endpoint_access
 from portal.wiring.current_user import load_user
 from portal.works.lists.signed import explain_list_lock
 from tests.support.actors import anonymous_actor
-from tests.support.app import submit
+from tests.support.client import submit
 from tests.support.factories import PASSWORD
 from tests.support.queued_mail import read_secret
 from tests.support.rows import insert
 from tests.support.scenario import create_test_campaign
 from tests.support.scenarios.corrections import add_second_staff_user, amend
 from tests.support.scenarios.link_signer import actor_at, get_signer_actor
-from tests.support.sessions import ensure_authenticator, start_test_session
+from tests.support.sessions import client_with, ensure_authenticator, start_test_session
 from tests.support.signoffs.requests import (
     EMAIL,
     answer,
-    client_with,
     create_account,
     dismiss_requests,
     manage,

@@ -22,13 +22,12 @@ from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.seat_check import needs_second_person
 from portal.wiring.step_up import find_recent_step_up
 from tests.support.actors import anonymous_actor
-from tests.support.app import submit
+from tests.support.client import submit
 from tests.support.factories import PASSWORD, configure
 from tests.support.scenarios import corrections
-from tests.support.sessions import ensure_authenticator, start_test_session
+from tests.support.sessions import client_with, ensure_authenticator, start_test_session
 from tests.support.signoffs.requests import (
     answer,
-    client_with,
     create_account,
     dismiss_requests,
     manage,

@@ -27,7 +27,8 @@ from tests.support.arguments import sending_arguments
 from tests.support.factories import configure
 from tests.support.letters.issued import SILENT, is_accessible, issue_letter
 from tests.support.scenario_snapshots import run_or_restore
-from tests.support.signoffs.requests import EMAIL, client_with, latest_token, send_request, start_code_session
+from tests.support.sessions import client_with
+from tests.support.signoffs.requests import EMAIL, latest_token, send_request, start_code_session
 
 SUCCESSOR = "successor@company.example"
 

@@ -34,7 +34,7 @@ from tests.support.sending.colleagues import (
     set_contact,
     settle_endings,
 )
-from tests.support.sending.link_visitor import JANE, Visitor, circulate, revise
+from tests.support.sending.link_visitor import JANE, LinkVisitor, circulate, revise
 from tests.support.sending.review_page import open_review, press
 from tests.support.signoffs.requests import start_code_session
 
@@ -53,11 +53,11 @@ def sent(letter):
 def test_colleague_is_told_who_signs_and_cannot_answer(app, sent):
     (email,) = read_mail(OMAR)
     assert "The signer is Jane Smith" in email
-    omar = Visitor(app, OMAR)
+    omar = LinkVisitor(app, OMAR)
     assert "Its signer is Jane Smith" in omar.text
     assert "Approve and sign" not in omar.text
-    answer = dict(Visitor(app).page.get_element_by_id("answer-form").form_values())
-    token = omar.page.xpath("//input[@name='csrf_token']/@value")[0]
+    answer = dict(LinkVisitor(app).html.get_element_by_id("answer-form").form_values())
+    token = omar.html.xpath("//input[@name='csrf_token']/@value")[0]
     answer |= {"csrf_token": token, "decision": "decline", "reason": "No", "task": "sign"}
     assert "Only your company’s signer" in omar.client.post(omar.link, data=answer).text
     assert not list_mail("signoffs/code")
@@ -82,22 +82,22 @@ def test_colleague_is_told_who_signs_and_cannot_answer(app, sent):
 
 @pytest.mark.variation
 def test_japanese_notice_has_no_space_between_its_sentences(app, sent):
-    omar = Visitor(app, OMAR)
+    omar = LinkVisitor(app, OMAR)
     with omar.client.session_transaction() as cookie:
         cookie["language"] = "ja"
-    (notice,) = omar.open(omar.link).page.xpath("//p[contains(., 'Jane Smith')]/text()")
+    (notice,) = omar.open(omar.link).html.xpath("//p[contains(., 'Jane Smith')]/text()")
     assert notice.count("。") > 2
     assert not re.search(r"。\s", notice.strip())
 
 
 @pytest.mark.variation
 def test_colleague_comments_and_gives_the_list_until_the_company_signs(app, sent):
-    omar = Visitor(app, OMAR).start_session()
+    omar = LinkVisitor(app, OMAR).start_session()
     assert "Your company has not answered yet." in omar.text
-    assert "has not answered" not in Visitor(app, OMAR).text
+    assert "has not answered" not in LinkVisitor(app, OMAR).text
     assert omar.press("Comment on the letter").path.startswith("/revisions/")
     assert "Your list has 2 works" in omar.open(omar.link).follow("Upload your works list").upload().text
-    jane = Visitor(app).start_session().press("Approve and sign", title="Counsel")
+    jane = LinkVisitor(app).start_session().press("Approve and sign", title="Counsel")
     assert "Thank you" in jane.text
     assert "Replace list" not in omar.open(omar.link).text
     assert "has not answered" not in omar.text
@@ -106,7 +106,8 @@ def test_colleague_comments_and_gives_the_list_until_the_company_signs(app, sent
         db.run(replace_rows, actor, campaign_id=sent.letter.campaign_id, member_id=actor.member_id, rows=[])
     assert "only its signer can change" in omar.open(f"/rounds/{sent.round.id}/works").text
     assert (
-        "only its signer can change" in Visitor(app, OMAR).press("Upload your works list").enter_code().text
+        "only its signer can change"
+        in LinkVisitor(app, OMAR).press("Upload your works list").enter_code().text
     )
     assert OMAR not in list_recipients("signoffs/receipt")
     revise(sent)
@@ -165,7 +166,7 @@ def test_review_offers_copies_and_remembers_that_they_are_off(office_site):
 def test_draft_link_of_a_colleague_takes_comments_and_no_hand_over(app, letter):
     add_colleague(letter, name="")
     circulate(letter, copy_colleagues=True)
-    omar = Visitor(app, OMAR)
+    omar = LinkVisitor(app, OMAR)
     assert "take over" not in omar.text
     assert "Which fees?" in omar.press("Add comment", comment="Which fees?").enter_code("Confirm").text
 
@@ -182,13 +183,13 @@ def test_colleague_signs_in_with_a_code_and_gets_no_earlier_case(sent):
 @pytest.mark.parametrize("stays_copied", [True, False])
 def test_signer_hands_over_to_a_colleague(app, sent, stays_copied):
     grant = db.run(mailbox.open_session, anonymous_actor(), email=JANE)
-    jane = Visitor(app).press("Ask someone else to sign").enter_code()
+    jane = LinkVisitor(app).press("Ask someone else to sign").enter_code()
     assert "Omar Diaz" in jane.text
     jane.press("Send request", person=OMAR, keep_copied="y" if stays_copied else "")
     assert (get_signer(sent).name, get_signer(sent).title) == ("Omar Diaz", "Manager")
     assert ("Its signer is Omar Diaz" in jane.open(jane.link).text) == stays_copied
     assert len(db.read(mailbox.list_roles, anonymous_actor(), token=grant.token)) == stays_copied
-    assert "Thank you" in Visitor(app, OMAR).sign().text
+    assert "Thank you" in LinkVisitor(app, OMAR).sign().text
 
 
 def test_change_of_signer_keeps_colleagues_and_copies_the_former_signer_on_request(sent):
@@ -257,7 +258,7 @@ def test_worker_appoints_no_signer_who_needs_a_step_up(office):
 def test_new_address_gets_a_link_and_learns_that_the_company_has_signed(app, letter, is_open):
     set_contact(letter, JANE)
     view = letter.send()
-    Visitor(app).sign()
+    LinkVisitor(app).sign()
     if not is_open:
         db.run(cancel_round, letter.staff, round_id=view.id, reason="Overtaken")
     set_contact(letter, NEW)
@@ -292,7 +293,7 @@ def test_session_follows_a_colleague_who_becomes_the_signer_unless_it_had_ended(
 def test_new_address_is_asked_to_confirm_a_name_that_changed_with_it(app, letter):
     set_contact(letter, JANE)
     letter.send()
-    Visitor(app).sign()
+    LinkVisitor(app).sign()
     member = db.fetch(load_member, letter.members["Acme, Inc."])
     row = replace(MemberRow.from_view(member), contact_email=NEW, names={"en": "Wren Ltd"})
     db.run(edit_member, letter.staff, member_id=member.id, row=row, expected_digest=member.digest)

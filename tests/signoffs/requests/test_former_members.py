@@ -28,7 +28,7 @@ from tests.support.scenarios.corrections import confirm, propose_recipient
 from tests.support.scenarios.link_signer import actor_at
 from tests.support.scenarios.status_page import ACME, Status
 from tests.support.sending.colleagues import OMAR, add_colleague, get_token, is_live
-from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, circulate, revise
+from tests.support.sending.link_visitor import JANE, YAMADA, LinkVisitor, circulate, revise
 from tests.support.sessions import client_for
 from tests.support.signoffs.requests import create_account, start_code_session
 
@@ -41,10 +41,10 @@ def test_staff_end_and_restore_a_membership(app, office):
     office.send()
     status, member_id = Status(app, office), office.members[ACME]
     status.path, status_path = f"/members/{member_id}", status.path
-    (link,) = status.open().page.xpath("//a[normalize-space()='Mark as having left']/@href")
+    (link,) = status.open().html.xpath("//a[normalize-space()='Mark as having left']/@href")
     status.path = "/members/leave"
-    status.submit(*status.open(link.removeprefix(status.path)).page.xpath("//main//form"))
-    (restore,) = status.page.xpath("//tr[contains(., 'Acme')]//form")
+    status.submit(*status.open(link.removeprefix(status.path)).html.xpath("//main//form"))
+    (restore,) = status.html.xpath("//tr[contains(., 'Acme')]//form")
     assert ACME not in status.client.get("/members").text
     status.path = status_path
     assert "Has left" in status.open().rows[ACME].text_content()
@@ -78,10 +78,10 @@ def test_merged_record_follows_its_company_and_cannot_be_restored(office):
 
 def test_signer_can_only_withdraw(app, letter):
     view = letter.send()
-    jane = Visitor(app).press("Approve and sign", title="Counsel", naming="public")
+    jane = LinkVisitor(app).press("Approve and sign", title="Counsel", naming="public")
     jane.enter_code("Confirm and sign")
     leave(letter)
-    assert "Approve and sign" not in Visitor(app).text + jane.open(jane.link).text
+    assert "Approve and sign" not in LinkVisitor(app).text + jane.open(jane.link).text
     actor = actor_at(app, start_code_session(get_token(JANE)), f"/rounds/{view.id}/sign")
     assert {one.name for one in Permission if actor.may(one) and not one.endswith(":read")} == {
         "amendment_object",
@@ -96,7 +96,7 @@ def test_signer_can_only_withdraw(app, letter):
 
 def test_signer_can_object_to_a_correction(app, letter):
     scenario = SimpleNamespace(round=letter.send(), staff=letter.staff, letter_id=letter.letter.id)
-    jane = Visitor(app).press("Approve and sign", title="Counsel", naming="public", corrections="y")
+    jane = LinkVisitor(app).press("Approve and sign", title="Counsel", naming="public", corrections="y")
     jane.enter_code("Confirm and sign")
     leave(letter)
     confirm(scenario, propose_recipient(scenario, address={"en": ["131 Queen Street"]}), letter.staff)
@@ -107,7 +107,7 @@ def test_signer_can_object_to_a_correction(app, letter):
 
 def test_form_that_was_open_before_leaving_records_nothing(app, letter):
     letter.send()
-    by_link, signed_in = Visitor(app), Visitor(app).start_session()
+    by_link, signed_in = LinkVisitor(app), LinkVisitor(app).start_session()
     leave(letter)
     for visitor in (by_link, signed_in):
         assert visitor.press("Approve and sign", title="Counsel", naming="public").status >= 400
@@ -117,7 +117,7 @@ def test_form_that_was_open_before_leaving_records_nothing(app, letter):
 def test_colleague_loses_access_and_emails_until_membership_is_restored(app, letter):
     add_colleague(letter)
     view, member_id = letter.send(copy_colleagues=True), letter.members[ACME]
-    Visitor(app).sign()
+    LinkVisitor(app).sign()
     leave(letter)
     assert not is_live(get_token(OMAR))
     recipients = db.fetch(list_round_recipients, view.id, [member_id], with_copies=True)
@@ -144,7 +144,7 @@ def test_no_reminder_invitation_or_revised_letter_follows(app, office):
     assert [signer.email for signer in signers] == [YAMADA]
     second = revise(office, lines=signers)
     assert office.members[ACME] not in {line.member_id for line in db.fetch(get_roll, second.id)}
-    assert "cut the fees" not in Visitor(app).text
+    assert "cut the fees" not in LinkVisitor(app).text
     leave(office, name="Delta Ltd")
     with pytest.raises(Conflict):
         db.run(
@@ -201,7 +201,7 @@ def test_api_ends_and_restores_a_membership(office):
 def test_former_member_is_emailed_and_offered_a_link_only_if_it_has_answered(app, letter, has_signed):
     view = letter.send()
     if has_signed:
-        Visitor(app).sign()
+        LinkVisitor(app).sign()
     leave(letter)
     member_id = letter.members[ACME]
     assert bool(db.fetch(list_round_recipients, view.id, [member_id])) == has_signed

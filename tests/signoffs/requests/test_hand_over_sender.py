@@ -12,13 +12,13 @@ from portal.signoffs.models import Signoff
 from portal.signoffs.receipts.labels import describe_receipt_authority
 from portal.signoffs.requests import service as requests
 from tests.support.queued_mail import read_mail
-from tests.support.sending.link_visitor import Visitor
+from tests.support.sending.link_visitor import LinkVisitor
 
 MAILBOX, PRESIDENT = "info@advisers.example", "hana@acme.example"
 
 
 def hand_over(app):
-    signer = Visitor(app, MAILBOX).press("Ask someone else to sign").enter_code()
+    signer = LinkVisitor(app, MAILBOX).press("Ask someone else to sign").enter_code()
     signer.press("Send request", name="Hana Ueda", email=PRESIDENT)
 
 
@@ -26,7 +26,7 @@ def test_hand_over_from_an_unnamed_mailbox_names_its_address(app, letter):
     letter.send([Signer("Acme, Inc.", "", MAILBOX)])
     hand_over(app)
     assert f"Requested by: {MAILBOX}" in read_mail(PRESIDENT)[-1]
-    president = Visitor(app, PRESIDENT)
+    president = LinkVisitor(app, PRESIDENT)
     assert f"Requested by {MAILBOX}" in president.sign().text
     document = db.fetch(lambda session: session.scalar(sa.select(Signoff.act)))
     lines = describe_receipt_authority(document, "en")  # The certificate prints these too.
@@ -40,7 +40,7 @@ def test_hand_over_from_a_shared_address_names_that_companys_signer(app, letter)
         {"round_id": view.id, "member_id": letter.members[key]} for key in ("Delta Ltd", "Acme, Inc.")
     )
     db.run(requests.resend_request, letter.staff, **delta)
-    Visitor(app, MAILBOX).start_session()  # The account takes Rin Oda's name.
+    LinkVisitor(app, MAILBOX).start_session()  # The account takes Rin Oda's name.
     db.run(requests.remind_request, replace(letter.staff, at=letter.staff.at + timedelta(days=2)), **acme)
     hand_over(app)
     assert any("Requested by: Taro Noda" in email for email in read_mail(PRESIDENT))

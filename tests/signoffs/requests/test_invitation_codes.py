@@ -27,7 +27,7 @@ def jane(acme):
 
 
 def accept(person, path):
-    return person.post(path, answer="accept", name="Pat", password=PASSWORD)
+    return person.force(path, answer="accept", name="Pat", password=PASSWORD)
 
 
 def test_link_alone_neither_accepts_declines_nor_refers(acme, jane):
@@ -91,7 +91,7 @@ def test_codes_and_guesses_are_rate_limited(acme, jane):
     acme.clock.move_to(acme.staff.at, tick=False)
     before = len(read_mail(JANE))
     for _ in range(4):
-        jane.post(jane.url, answer="send_code")
+        jane.force(jane.url, answer="send_code")
     assert len(read_mail(JANE)) == before + 3
     for _ in range(5):
         jane.press("Continue", email_code="wrong")

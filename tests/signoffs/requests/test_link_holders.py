@@ -27,14 +27,14 @@ from portal.web.access import PUBLIC, get_endpoint_access
 from portal.works.claims.emails import ask_claimants, find_askable_claims
 from portal.works.submissions.review import return_submission
 from tests.support.actors import anonymous_actor
-from tests.support.app import submit
 from tests.support.arguments import circulation_arguments
+from tests.support.client import submit
 from tests.support.drafting.word_editor import read_part
 from tests.support.factories import configure
 from tests.support.queued_mail import read_secret
 from tests.support.scenarios.office import LETTER
 from tests.support.sending.link_holders import JANE, LINES, OMAR, YUI, Holder, read_emails
-from tests.support.sending.link_visitor import Visitor
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.signoffs.requests import latest_token
 
 
@@ -275,7 +275,7 @@ def test_link_gives_the_word_file_at_once_and_a_named_page_after_the_code(app, o
 
 def test_word_file_for_signing_names_the_sender_and_asks_for_no_edits(app, office):
     view = office.send()
-    visitor = Visitor(app)
+    visitor = LinkVisitor(app)
     data = visitor.client.get(f"{visitor.link}/preview.pdf?as=docx").data
     text = read_part(data, "word/document.xml").decode()
     assert view.frame["association"]["names"]["en"] in text

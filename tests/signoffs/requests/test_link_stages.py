@@ -24,7 +24,7 @@ from tests.support.factories import configure
 from tests.support.queued_mail import find_last, read_mail
 from tests.support.rows import execute
 from tests.support.scenarios.office import LINES
-from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, circulate, revise
+from tests.support.sending.link_visitor import JANE, YAMADA, LinkVisitor, circulate, revise
 
 
 def manage(office, use_case, **arguments):
@@ -37,9 +37,9 @@ def go_to_stage(app, office, stage):
     """Ask for comments, open a vote or pass it, and return a browser in which Jane has entered a code."""
     circulate(office)
     if stage == "comments":
-        return Visitor(app).start_session()
+        return LinkVisitor(app).start_session()
     view = office.send(rule="1")
-    jane = Visitor(app).sign()
+    jane = LinkVisitor(app).sign()
     if stage == "carried":
         db.run(close_round, office.staff, round_id=view.id)
     return jane
@@ -84,21 +84,21 @@ def test_circulating_again_emails_only_new_signers(letter):
 @pytest.mark.variation
 def test_first_comment_is_stored_only_after_emailed_code_is_entered(app, letter):
     circulate(letter)
-    jane = Visitor(app)
-    part = jane.page.xpath("//option[starts-with(., 'Please keep')]/@value")[0]
+    jane = LinkVisitor(app)
+    part = jane.html.xpath("//option[starts-with(., 'Please keep')]/@value")[0]
     jane.press("Add comment", comment="Say which fees.", part=part).press("Confirm and send", email_code="0")
     assert (jane.status, letter.column("SELECT text FROM letter_comment")) == (422, [])
     jane.enter_code("Confirm and send")
     assert letter.column("SELECT section_id || '.' || block_id FROM letter_comment") == [part]
     assert "Say which fees." in jane.text
     assert "Upload your works list" in jane.follow("Back to letter").text
-    assert jane.page.xpath("//*[@id=$part]", part=part)
+    assert jane.html.xpath("//*[@id=$part]", part=part)
 
 
 @pytest.mark.variation
 def test_comment_typed_before_the_vote_opened_is_still_stored(app, letter):
     circulate(letter)
-    jane = Visitor(app)
+    jane = LinkVisitor(app)
     letter.send()
     jane.press("Add comment", comment="Say which fees.").enter_code("Confirm and send")
     assert letter.column("SELECT text FROM letter_comment") == ["Say which fees."]
@@ -106,7 +106,7 @@ def test_comment_typed_before_the_vote_opened_is_still_stored(app, letter):
 
 def test_comment_on_discarded_draft_is_rejected_and_redisplayed(app, letter):
     circulate(letter)
-    jane = Visitor(app)
+    jane = LinkVisitor(app)
     db.run(abandon_letter, letter.staff, letter_id=letter.letter.id)
     jane.press("Add comment", comment="Say which fees.").enter_code("Confirm and send")
     assert "no longer open for comments" in jane.text
@@ -117,27 +117,27 @@ def test_comment_on_discarded_draft_is_rejected_and_redisplayed(app, letter):
 @pytest.mark.integration
 def test_draft_link_without_a_code_reveals_neither_list_nor_comments(app, letter):
     circulate(letter)
-    initial_text = Visitor(app).text
-    jane = Visitor(app).press("Upload your works list").enter_code().upload()
+    initial_text = LinkVisitor(app).text
+    jane = LinkVisitor(app).press("Upload your works list").enter_code().upload()
     assert "list of 2 works has been submitted" in jane.text
     jane.press("Add comment", comment="Say which fees.")
-    assert Visitor(app).text == initial_text
+    assert LinkVisitor(app).text == initial_text
 
 
 @pytest.mark.integration
 def test_works_delegate_page_hides_company_answer_and_signing(app, letter):
     letter.send()
-    jane = Visitor(app).start_session()
+    jane = LinkVisitor(app).start_session()
     jane.open(jane.link).press("Upload your works list").follow("Ask a colleague to upload the list")
     jane.press("Send request", name="Ren Oda", email="ren@acme.example")
-    ren = Visitor(app, "ren@acme.example").press("Upload your works list").enter_code().upload()
+    ren = LinkVisitor(app, "ren@acme.example").press("Upload your works list").enter_code().upload()
     assert "Thank you, you have finished" in ren.text
     assert not re.search("Sign again|Approve|no signer", ren.text)
 
 
 def test_link_opens_draft_circulated_after_cancelled_vote(app, letter):
     view = letter.send()
-    jane = Visitor(app)
+    jane = LinkVisitor(app)
     db.run(cancel_round, letter.staff, round_id=view.id, reason="Too early")
     assert "Comment on the draft" not in jane.open(jane.link).text
     circulate(letter)
@@ -176,7 +176,7 @@ def test_first_vote_shows_reason_for_changes_since_circulated_draft(app, letter)
     email = read_mail(JANE)[-1]
     assert email.startswith("Please review and sign")
     assert "The board asked for more." in email
-    (folded,) = Visitor(app).page.xpath("//dl/following::details[@id='changes'][not(@open)]")
+    (folded,) = LinkVisitor(app).html.xpath("//dl/following::details[@id='changes'][not(@open)]")
     reason = "asked to comment on revision 1. Changes and reasons The board asked for more."
     assert reason in " ".join(folded.text_content().split())
 
@@ -184,7 +184,7 @@ def test_first_vote_shows_reason_for_changes_since_circulated_draft(app, letter)
 @pytest.mark.variation
 def test_answer_submitted_after_recirculation_is_redisplayed(app, letter):
     letter.send()
-    jane = Visitor(app)
+    jane = LinkVisitor(app)
     letter.edit("keep the fees", "cut the fees")
     circulate(letter, note="The board asked for more.")
     jane.press("Approve and sign", title="Head of Licensing")
@@ -197,7 +197,7 @@ def test_link_stored_by_version_0_2_opens_the_latest_round(app, letter):
     letter.send()
     execute(sa.update(SignatureRequest).values(is_per_round=True, link_id=None))
     execute(sa.update(SignatureLink).values(sent_at=None))
-    jane = Visitor(app)
+    jane = LinkVisitor(app)
     assert "keep the fees" in jane.text
     revise(letter)
     assert "cut the fees" in jane.open(jane.link).text
@@ -206,14 +206,14 @@ def test_link_stored_by_version_0_2_opens_the_latest_round(app, letter):
 @pytest.mark.variation
 def test_simple_letter_sends_only_request_code_and_receipt_before_issue(app, letter):
     view = letter.send(rule="1")
-    Visitor(app).sign()
+    LinkVisitor(app).sign()
     db.run(close_round, letter.staff, round_id=view.id)
     assert [email.partition("\n")[0] for email in read_mail(JANE)] == [
         "Please review and sign: Harbour fees – Acme, Inc.",
         "Your verification code: Harbour fees – Acme, Inc.",
         "Receipt for your answer: Harbour fees – Acme, Inc.",
     ]
-    assert Visitor(app).status == 200  # The receipt has a link of its own.
+    assert LinkVisitor(app).status == 200  # The receipt has a link of its own.
 
 
 # --- Replacing and resending ---
@@ -228,7 +228,7 @@ def test_replaced_signer_loses_links_and_session_at_every_stage(app, letter, sta
     jane.open(f"/drafts/{letter.letter.id}/current")  # A session that has ended leads back to its link.
     assert (jane.path, jane.status) == (jane.link, 404)
     assert "Email me a new link" not in jane.text
-    assert Visitor(app, address).start_session().status == 200
+    assert LinkVisitor(app, address).start_session().status == 200
 
 
 @pytest.mark.variation
@@ -241,9 +241,9 @@ def test_signer_replaced_on_review_page_loses_link(app, letter):
 @pytest.mark.variation
 def test_receipt_names_current_signer_when_email_address_is_shared(app, letter):
     letter.send()
-    Visitor(app).start_session()
+    LinkVisitor(app).start_session()
     manage(letter, requests.request_signature, name="Noah Kim", email=JANE)
-    receipt = Visitor(app).sign().text
+    receipt = LinkVisitor(app).sign().text
     assert "Noah Kim" in receipt
     assert "Jane Smith" not in receipt
 
@@ -252,7 +252,7 @@ def test_receipt_names_current_signer_when_email_address_is_shared(app, letter):
 def test_resent_link_hides_declared_title_and_old_link_offers_replacement(app, letter):
     jane = go_to_stage(app, letter, "vote")
     manage(letter, requests.resend_request)
-    assert not Visitor(app).page.xpath("//input[@value='Counsel']")
+    assert not LinkVisitor(app).html.xpath("//input[@value='Counsel']")
     assert "We have sent a new link" in jane.open(jane.link).press("Email me a new link").text
 
 
@@ -264,16 +264,16 @@ def test_link_resent_60_days_after_vote_still_works(app, letter):
         manage(letter, requests.resend_request)
         assert read_mail(JANE)[-1].startswith("Your personal link: Harbour fees")
         assert "you do not need to do anything" in read_mail(JANE)[-1]
-        assert "Receipt" in Visitor(app).start_session().text
+        assert "Receipt" in LinkVisitor(app).start_session().text
 
 
 def test_expired_link_can_request_replacement_but_stays_expired(app, letter):
     circulate(letter)
     with time_machine.travel(letter.staff.at + timedelta(days=40)):
-        jane = Visitor(app)
+        jane = LinkVisitor(app)
         assert (jane.status, "Harbour fees" in jane.text) == (404, False)
         jane.press("Email me a new link")
-        assert "keep the fees" in Visitor(app).text
+        assert "keep the fees" in LinkVisitor(app).text
         assert jane.open(jane.link).status == 404
         statuses = {jane.open(jane.link).press("Email me a new link").status for _ in range(4)}
         assert 429 in statuses
@@ -327,7 +327,7 @@ def test_sending_invites_when_a_setting_needs_accounts(app, letter, setting, war
     assert warns == (setting == "two_people")
     letter.send()
     assert [role in str(roles) for roles in letter.column("SELECT roles FROM invitation")] == [True, True]
-    assert Visitor(app).follow("Set up your account").status == 200
+    assert LinkVisitor(app).follow("Set up your account").status == 200
 
 
 def test_inviting_a_manager_for_the_two_person_rule_needs_step_up(letter):
@@ -346,6 +346,6 @@ def test_signer_gets_an_invitation_once_two_step_verification_is_required(app, l
     if by_staff:
         manage(letter, requests.resend_request)
     else:
-        Visitor(app).press("Email me a new link")
-    invitation = Visitor(app).page.xpath("//main//a[starts-with(@href, '/invitation/')]/@href")[0]
-    assert Visitor(app).open(invitation).status == 200
+        LinkVisitor(app).press("Email me a new link")
+    invitation = LinkVisitor(app).html.xpath("//main//a[starts-with(@href, '/invitation/')]/@href")[0]
+    assert LinkVisitor(app).open(invitation).status == 200

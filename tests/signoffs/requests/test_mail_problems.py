@@ -9,10 +9,10 @@ from portal import db
 from portal.notifications.models import Message
 from portal.signoffs.forms.links import LinkForm
 from portal.web.form_recovery import capture_form
-from tests.support.app import submit
+from tests.support.client import submit
 from tests.support.scenarios.link_signer import get_signer_actor
-from tests.support.sessions import client_for
-from tests.support.signoffs.requests import EMAIL, client_with, send_request, sign, start_code_session
+from tests.support.sessions import client_for, client_with
+from tests.support.signoffs.requests import EMAIL, send_request, sign, start_code_session
 
 DELAYED = "Email is delayed at the moment."
 

@@ -39,7 +39,7 @@ def test_used_code_and_its_form_open_nothing_in_another_browser(acme):
     jane, adviser = acme.browse_as(), acme.browse_as()
     adviser.open(jane.link).approve()
     jane.open(jane.link).approve()
-    adviser.page, adviser.url = jane.page, jane.url
+    adviser.show(jane.response)
     assert RECORDED in jane.enter_code("Confirm and sign").text
     assert "incorrect or has expired" in adviser.enter_code("Confirm and sign").text
     assert acme.count("signature_request WHERE wrong_codes = 1") == 1

@@ -37,7 +37,7 @@ def join(acme, **options):
 def test_code_does_not_give_a_password_where_a_provider_covers_the_address(acme):
     jane = open_invitation(acme).prove_address()
     assert not jane.has_field("password")
-    jane.post(jane.url, answer="accept", name="Jane Smith", password=PASSWORD)
+    jane.force(jane.url, answer="accept", name="Jane Smith", password=PASSWORD)
     assert "Accept this invitation with your company account" in jane.text
     assert db.fetch(find_person, JANE) is None
 

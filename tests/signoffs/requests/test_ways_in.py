@@ -70,7 +70,7 @@ def forwarded_link_does_nothing(acme, way):
         assert "incorrect" in adviser.approve().press("Confirm and sign", email_code="wrong").text
     for answer in ("accept", "decline", "redirect"):
         fields = {"name": "Pat", "password": PASSWORD, "colleague": "Pat", "colleague_email": adviser.address}
-        assert adviser.open(link).post(invitation, answer=answer, **fields).status in {404, 422}
+        assert adviser.open(link).force(invitation, answer=answer, **fields).status in {404, 422}
     if way.credential == "provider":
         assert adviser.open(invitation).follow(COMPANY_ACCEPT).status == 403
     assert [acme.count(rows) for rows in stored] == before
@@ -113,7 +113,7 @@ def colleague_cannot_change_a_signed_list(acme, way):
         kai = enter(acme, way, KAI)
     assert RECORDED in enter(acme, way).approve(works_titles="Cloud Station\r\nPaper Moon").text
     for action in ("rows/1", "rows/1/delete", "rows/new"):
-        kai.open(acme.works_path).post(
+        kai.open(acme.works_path).force(
             f"{acme.works_path}/{action}", title="Night Ferry", consent="", version=1
         )
         assert "ask Jane Smith" in kai.text

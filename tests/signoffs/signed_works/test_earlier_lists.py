@@ -31,7 +31,7 @@ from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.reuse import load_reusable_works
 from portal.works.submissions.review import return_submission
 from portal.works.submissions.service import load_submission_rows, submit_list
-from tests.signoffs.views.browsing import Page, open_link, sign
+from tests.signoffs.views.browsing import Tab, open_link, sign
 from tests.support.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
 from tests.support.scenarios.link_signer import read_secrets
 from tests.support.scenarios.voting_site import Site
@@ -85,7 +85,7 @@ def list_signed_works(site):
 
 def open_staff_page(site):
     client = site.client(site.scenario.staff)
-    tab = Page(client, client.get(f"/campaigns/{site.scenario.campaign_id}/works"))
+    tab = Tab(client, client.get(f"/campaigns/{site.scenario.campaign_id}/works"))
     (path,) = tab.html.xpath("//a[contains(@href, $end)]/@href", end=f"{site.earlier.member_id}/add")
     return tab.open(path)
 
@@ -133,7 +133,7 @@ def test_signed_in_signer_finds_a_public_list_ticked_as_by_link(site, listing, i
     site.scenario.sign(0, consents=CONSENTS | {"listing": listing})
     start_next_case(site)
     client = site.client(site.member(0))
-    page = Page(client, client.get(f"/rounds/{site.scenario.round.id}/sign"))
+    page = Tab(client, client.get(f"/rounds/{site.scenario.round.id}/sign"))
     assert page.html.get_element_by_id("reuse-list").checked == is_ticked
 
 
@@ -556,7 +556,7 @@ def test_company_with_a_shared_work_is_told_and_its_short_list_has_no_search(sit
 def test_typed_titles_are_signed_at_strict_after_a_mistyped_password(site):
     start_next_case(site, assurance="strict")
     client = site.client(site.member(0))
-    page = Page(client, client.get(f"/rounds/{site.scenario.round.id}/sign"))
+    page = Tab(client, client.get(f"/rounds/{site.scenario.round.id}/sign"))
     page = page.press("Approve and sign", works_titles="Sun", password="mistyped")
     assert get_answer(site) is None
     page.press("Approve and sign")  # The client has a recent step-up.
@@ -566,7 +566,7 @@ def test_typed_titles_are_signed_at_strict_after_a_mistyped_password(site):
 def test_pasted_table_is_added_to_the_reused_list(site):
     start_next_case(site)
     client = site.client(site.member(0))
-    page = Page(client, client.get(f"/rounds/{site.scenario.round.id}/sign"))
+    page = Tab(client, client.get(f"/rounds/{site.scenario.round.id}/sign"))
     (earlier_id,) = page.html.xpath("//*[@id='reuse-list']/@value")
     page = page.press("Approve and sign", works_choice=earlier_id, works_titles="Title\tYear\nComet\t2019")
     page.press("Approve and sign with this list")

@@ -10,7 +10,7 @@ from portal.core.permissions import Role
 from portal.works.formats.doubts import UNANSWERED
 from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.service import load_submission_rows
-from tests.signoffs.views.browsing import Page, answer_questions, open_link, read_questions, sign
+from tests.signoffs.views.browsing import Tab, answer_questions, open_link, read_questions, sign
 from tests.support.scenarios.link_signer import get_answer, request_signer
 from tests.support.scenarios.voting_site import add_colleague
 from tests.support.signoffs.code_sessions import start_session
@@ -43,7 +43,7 @@ def write_file(text):
 
 def open_as(site, actor, path):
     client = site.client(actor)
-    return Page(client, client.get(path))
+    return Tab(client, client.get(path))
 
 
 def open_staff_page(site):

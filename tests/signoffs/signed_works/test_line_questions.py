@@ -17,9 +17,10 @@ from portal.works.formats.spreadsheet import read_works_file
 from portal.works.lists.service import get_draft_works
 from portal.works.lists.uploads import get_upload_preview
 from portal.works.models import Upload
-from tests.signoffs.views.browsing import Page, read_submission
+from tests.signoffs.views.browsing import Tab
 from tests.support.scenario import build_scenario, start_of_minute
 from tests.support.scenarios.voting_site import Site
+from tests.support.signing import read_submission
 from tests.support.signoffs.requests import open_vote, send_request
 
 REMARK = "We will send the rest next week"
@@ -44,7 +45,7 @@ def upload(page, text):
 
 def upload_as_company(site, text):
     client = site.client(site.member(0))
-    return upload(Page(client, client.get(f"/rounds/{site.scenario.round.id}/works")), text)
+    return upload(Tab(client, client.get(f"/rounds/{site.scenario.round.id}/works")), text)
 
 
 def answer(page, button, answers=None):
@@ -54,11 +55,11 @@ def answer(page, button, answers=None):
     for text, value in (answers or {}).items():
         path = "//fieldset[legend=$text]//input/@name | //input[@id=//label[.=$text]/@for]/@name"
         fields[page.html.xpath(path, text=text)[0]] = value
-    action, values = read_submission(page.html.xpath("//button[.=$label]", label=button)[0])
+    action, values = read_submission(page.page, button)
     response = page.client.post(action, data=values | fields)
     if response.status_code == 307:  # Unlike a browser, the test client would not send the form again.
         response = page.client.post(response.location, data=values | fields)
-    return page.open(response.location) if response.location else Page(page.client, response)
+    return page.open(response.location) if response.location else Tab(page.client, response)
 
 
 def get_listings(site):
@@ -141,7 +142,7 @@ def test_staff_record_that_the_company_said_to_list_a_marked_line(site):
 
     client = site.client(site.scenario.staff)
     path = "/campaigns/{campaign_id}/works/members/{member_id}/add".format(**scope(site))
-    page = upload(Page(client, client.get(path)), text)
+    page = upload(Tab(client, client.get(path)), text)
     page = answer(page, "List them", {"N/A": "omit"})
     assert "Submit this list" not in page.text
     answer(answer(page, "Continue", {"Wren (confidential)": "cleared"}), "Submit this list")

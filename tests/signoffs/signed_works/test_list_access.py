@@ -9,7 +9,7 @@ from portal.members.people.service import add_colleague
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.endings import settle_ending
 from portal.signoffs.rounds.closing import close_round
-from tests.support.sending.link_visitor import JANE, Visitor
+from tests.support.sending.link_visitor import JANE, LinkVisitor
 
 OMAR = "omar@acme.example"
 
@@ -17,11 +17,11 @@ OMAR = "omar@acme.example"
 def test_colleague_cannot_change_a_signed_list_through_another_letter_of_the_case(app, letter):
     db.run(add_colleague, letter.staff, member_id=letter.members["Acme, Inc."], person=CompanyPerson(OMAR))
     first = letter.send(rule="1", copy_colleagues=True)
-    jane = Visitor(app).start_session()
+    jane = LinkVisitor(app).start_session()
     text = db.fetch(drafting.load_revision, first.revision_id).document
     letter.letter = db.run(create_follow_up_letter, letter.staff, letter_id=first.letter_id, text=text)
     works_page = f"/rounds/{letter.send(copy_colleagues=True).id}/works"
-    omar = Visitor(app, OMAR).start_session()
+    omar = LinkVisitor(app, OMAR).start_session()
     assert omar.open(works_page).path == works_page
     jane.open(f"/rounds/{first.id}/sign").press(
         "Approve and sign", title="Counsel", works_titles="Paper Moon"
@@ -37,7 +37,7 @@ def test_removing_the_signer_ends_the_request_for_the_list(app, letter):
     db.run(
         requests.request_works, letter.staff, round_id=view.id, member_id=member_id, name="Omar", email=OMAR
     )
-    omar = Visitor(app, OMAR)
+    omar = LinkVisitor(app, OMAR)
     assert omar.status == 200
     db.run(end_access, letter.staff, member_id, JANE)
     db.run(settle_ending, letter.staff, member_id=member_id, email_key=JANE)

@@ -24,7 +24,7 @@ from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.reuse import find_last_list, has_own_list, load_reusable_works
 from portal.works.submissions.review import list_own_remarks, return_submission, save_work_remark
 from portal.works.submissions.service import get_submitted_rows, rows_digest
-from tests.signoffs.views.browsing import Page
+from tests.signoffs.views.browsing import Tab
 from tests.support.audit.contents import extract_text
 from tests.support.installations import open_test_installation
 from tests.support.queued_mail import list_mail
@@ -74,7 +74,7 @@ def sign_list(scenario, **terms):
 
 
 def open_page(site, actor, path):
-    return Page(site.client(actor), site.client(actor).get(path, follow_redirects=True))
+    return Tab(site.client(actor), site.client(actor).get(path, follow_redirects=True))
 
 
 def open_list(site):

@@ -30,7 +30,7 @@ from portal.works.submissions.service import submit_list
 from tests.support.actors import make_actor
 from tests.support.audit.readers import run_worker
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import JANE, Visitor
+from tests.support.sending.link_visitor import JANE, LinkVisitor
 
 ACME, OMAR = "Acme, Inc.", "omar@acme.example"
 
@@ -43,8 +43,8 @@ def add_user(office, role, email=OMAR):
 
 
 def sign(app, address=JANE):
-    page = Visitor(app, address).start_session()
-    boxes = {box.name: box.get("value") for box in page.page.xpath("//input[@name='without_list']")}
+    page = LinkVisitor(app, address).start_session()
+    boxes = {box.name: box.get("value") for box in page.html.xpath("//input[@name='without_list']")}
     page.press("Approve and sign", title="Counsel", works_titles="Blue Harbour", **boxes)
     assert "Thank you" in page.text
     return page
@@ -116,7 +116,7 @@ def test_pages_offer_no_change_and_keep_a_typed_work(app, letter, scope):
 def test_upload_that_predates_the_signature_gets_the_reason(app, letter, scope, monkeypatch, in_background):
     target = {"round_id": letter.round.id, "member_id": scope["member_id"]}
     db.run(requests.request_works, letter.staff, name="Omar Diaz", email=OMAR, **target)
-    omar = Visitor(app, OMAR).press("Upload your works list").enter_code()
+    omar = LinkVisitor(app, OMAR).press("Upload your works list").enter_code()
     omar.press("Upload", file=(io.BytesIO(b"Title\nRed Lantern\nPaper Moon"), "works.csv"))
     if in_background:
         monkeypatch.setattr(spreadsheet, "SMALL_ROWS", 1)

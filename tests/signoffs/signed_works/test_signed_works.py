@@ -19,7 +19,7 @@ from portal.works.dto import ScheduleRow
 from portal.works.fields.work import WorkListing
 from portal.works.lists.service import reopen_list
 from portal.works.submissions.review import return_submission
-from tests.support.html_checks import hidden_fields
+from tests.support.client import hidden_fields
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.corrections import add_second_staff_user, amend
 from tests.support.scenarios.works_lists import (

@@ -1,45 +1,35 @@
 """A browser that submits only the fields in a page's forms, for tests that follow a signer from the email."""
 
-import lxml.html
-
+from tests.support.client import read_form
 from tests.support.scenarios.link_signer import Signer, read_secrets
-from tests.support.signing import read_submission
+from tests.support.signing import SignerBrowser
 from tests.support.signoffs.requests import EMAIL
 
 
-class Page:
-    """A page in one tab. Tabs share their client's cookie."""
+class Tab(SignerBrowser):
+    """A page in one tab. Each step opens another tab, with the same cookie."""
 
     def __init__(self, client, response):
-        self.client, self.status, self.path = client, response.status_code, response.request.path
-        self.html = lxml.html.fromstring(response.text)
-        self.text = " ".join(" ".join(self.html.find(".//main").itertext()).split())
+        super().__init__(client)
+        super().show(response)
+
+    def show(self, response):
+        return Tab(self.client, response)
 
     def value(self, name):
         """Return what the page's form would send for a field."""
         (form,) = self.html.xpath("//main//form[.//*[@name=$name]]", name=name)
-        return dict(form.form_values()).get(name)
-
-    def press(self, label, headers=None, **typed):
-        """Fill in the button's form and press it. A value of None clears a checkbox."""
-        button, *_ = self.html.xpath("//button[normalize-space(.)=$label]", label=label)
-        action, values = read_submission(button)
-        data = {name: value for name, value in (values | typed).items() if value is not None}
-        response = self.client.post(action or self.path, data=data, headers=headers, follow_redirects=True)
-        return Page(self.client, response)
+        return read_form(form).get(name)
 
     def enter_code(self, label="Confirm and sign", email=EMAIL):
         return self.press(label, email_code=read_secrets("signoffs/code", email)[-1]["code"])
-
-    def open(self, path):
-        return Page(self.client, self.client.get(path, follow_redirects=True))
 
 
 def open_link(site, email=EMAIL, *, beside=None):
     """Open the latest link in a new browser, or in another tab *beside* a page."""
     signer = Signer(site, email)
     client = beside.client if beside else signer.client
-    return Page(client, client.get(signer.path, follow_redirects=True))
+    return Tab(client, client.get(signer.path, follow_redirects=True))
 
 
 def sign(page, email=EMAIL, **typed):

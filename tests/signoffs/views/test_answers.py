@@ -16,8 +16,8 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.countersigning.service import return_letter_to_drafting
 from portal.signoffs.rounds.closing import cancel_round, close_round
 from tests.faults.clients import APPROVE
+from tests.support.client import hidden_fields
 from tests.support.drafting.discussion import store_read_confirmation
-from tests.support.html_checks import hidden_fields
 from tests.support.scenarios.voting_site import SIGN, add_colleague, open_vote
 
 

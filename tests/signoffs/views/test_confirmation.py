@@ -14,7 +14,7 @@ from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.signed_works.removal import WorksRemoval, remove_works
 from portal.signoffs.voiding.service import void_approval
 from portal.works.submissions.latest import get_latest_submission
-from tests.signoffs.views.browsing import Page, open_link, sign
+from tests.signoffs.views.browsing import Tab, open_link, sign
 from tests.support.factories import configure
 from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
 from tests.support.scenarios.voting_site import SIGN, open_vote
@@ -139,7 +139,7 @@ def test_emptied_list_is_no_list_to_confirm(site, round_id, is_wider):
 
 def test_stale_form_does_not_widen_colleagues_narrower_consent(site, round_id):
     client = site.client(site.member(0))
-    page = Page(client, client.get(f"/rounds/{round_id}/sign"))
+    page = Tab(client, client.get(f"/rounds/{round_id}/sign"))
     site.post(site.member(0), page.path, **SIGN | {"naming": "unnamed"})
     page.press("Approve and sign").press("Sign with these details")
     answer = get_answer(site, round_id)
@@ -161,7 +161,7 @@ def test_signer_confirms_wider_choice_in_prepared_answer(site, round_id):
     path, client = f"/rounds/{round_id}/sign", site.client(site.member(0))
     site.post(site.member(0), path, **SIGN | {"naming": "unnamed"})
     site.post(site.member(0), path, **SIGN, do="prepare")
-    page = Page(client, client.get(path)).press("Approve and sign")
+    page = Tab(client, client.get(path)).press("Approve and sign")
     assert "Your company’s last choice: Do not name us" in page.text
     assert page.value("naming") == get_answer(site, round_id).consents.naming == "unnamed"
 
@@ -170,7 +170,7 @@ def test_signer_confirms_wider_choice_in_prepared_answer(site, round_id):
 def test_offline_answer_form_shows_staff_the_earlier_choice(site, round_id):
     site.post(site.member(0), f"/rounds/{round_id}/sign", **SIGN | {"naming": "unnamed"})
     client = site.client(site.scenario.staff)
-    page = Page(client, client.get(f"/rounds/{revise(site, round_id)}/heard/{site.scenario.member_ids[0]}"))
+    page = Tab(client, client.get(f"/rounds/{revise(site, round_id)}/heard/{site.scenario.member_ids[0]}"))
     assert "The company’s earlier choice Name disclosure Do not name us" in page.text
 
 
@@ -273,7 +273,7 @@ def test_withheld_list_stays_withheld_when_naming_is_widened_on_confirmation(sit
 def test_stale_form_does_not_silently_reverse_colleagues_answer(site, round_id):
     request_signer(site, round_id)
     client = site.client(site.member(0))
-    page = Page(client, client.get(f"/rounds/{round_id}/sign"))
+    page = Tab(client, client.get(f"/rounds/{round_id}/sign"))
     open_link(site).press("Decline", reason="The board said no.").enter_code("Confirm and send")
     page = page.press("Approve and sign")
     assert "answer has changed since you opened this page" in page.text

@@ -19,7 +19,7 @@ from portal.signoffs.countersigning.service import preview_countersignature
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.rounds.freezing import preview_issuance
 from portal.signoffs.rounds.reopening import reopen_round
-from tests.support.html_checks import hidden_fields
+from tests.support.client import hidden_fields
 from tests.support.queued_mail import read_mail
 from tests.support.sessions import restore_step_up
 

@@ -11,7 +11,7 @@ from portal.campaigns.participation import ensure_joined
 from portal.core.actor import system_actor
 from portal.rehearsal.scenario import PASSWORD
 from portal.signoffs.rounds.closing import cancel_round, close_due_rounds
-from tests.support.html_checks import hidden_fields
+from tests.support.client import hidden_fields
 from tests.support.scenario import STRICT
 from tests.support.scenarios.link_signer import (
     Signer,

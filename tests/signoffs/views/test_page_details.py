@@ -10,7 +10,7 @@ from portal.signoffs.rounds.closing import close_round
 from tests.support.drafting.letters import publish_pdf
 from tests.support.pdf_files import make_pdf
 from tests.support.scenarios import ways_in
-from tests.support.sending.link_visitor import JANE, Visitor, circulate, revise
+from tests.support.sending.link_visitor import JANE, LinkVisitor, circulate, revise
 from tests.support.statements import assert_no_statements_while_rendering
 
 
@@ -23,7 +23,7 @@ def check_page(visitor, path, text):
 
 def check_link_and_session(app, signer, link_text, own_text):
     """Check the page of a link in a new browser, and that of a *signer* who has entered a code."""
-    visitor = Visitor(app)
+    visitor = LinkVisitor(app)
     check_page(visitor, visitor.link, link_text)
     check_page(signer, signer.link, own_text)
 
@@ -37,18 +37,18 @@ def issue(app, office, view):
 
 def test_draft_out_for_comments(app, letter):
     circulate(letter)
-    check_link_and_session(app, Visitor(app).start_session(), "Thoughts?", "Thoughts?")
+    check_link_and_session(app, LinkVisitor(app).start_session(), "Thoughts?", "Thoughts?")
 
 
 def test_open_letter(app, letter):
     letter.send(message="Please sign soon.")
-    check_link_and_session(app, Visitor(app).start_session(), "Please sign soon.", "Approve and sign")
+    check_link_and_session(app, LinkVisitor(app).start_session(), "Please sign soon.", "Approve and sign")
 
 
 @pytest.mark.integration
 def test_answered_and_then_revised_letter(app, letter):
     letter.send()
-    jane = Visitor(app).press("Approve and sign", title="Counsel", works_titles="Cloud Station")
+    jane = LinkVisitor(app).press("Approve and sign", title="Counsel", works_titles="Cloud Station")
     jane.enter_code("Confirm and sign")
     check_link_and_session(app, jane, "Approve and sign", "Your list has 1 work.")
     revise(letter)
@@ -62,8 +62,8 @@ def test_open_and_then_issued_letter(app, office, is_pdf):
         files = app.extensions["rensho-installation"].files
         publish_pdf(office.staff, office.letter.id, make_pdf("Keep the fees."), files)
     view = office.send(rule="1")
-    check_link_and_session(app, Visitor(app).start_session(), "Approve and sign", "Approve and sign")
-    jane = Visitor(app).sign()
+    check_link_and_session(app, LinkVisitor(app).start_session(), "Approve and sign", "Approve and sign")
+    jane = LinkVisitor(app).sign()
     issue(app, office, view)
     check_link_and_session(app, jane, "The letter has been issued", "View responses and enquiries")
 

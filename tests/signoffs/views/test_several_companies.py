@@ -23,7 +23,7 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.tally import list_signoff_history
 from portal.web import code_sessions
-from tests.signoffs.views.browsing import Page, sign
+from tests.signoffs.views.browsing import Tab, sign
 from tests.support.factories import configure
 from tests.support.letters.issued import issue_open_vote
 from tests.support.queued_mail import read_secret
@@ -57,7 +57,7 @@ class Group:
         self.links[n], self.request_ids[n] = read_secret("signoffs/request")["path"], sent.id
 
     def get(self, path, **options):
-        return Page(self.client, self.client.get(path, follow_redirects=True, **options))
+        return Tab(self.client, self.client.get(path, follow_redirects=True, **options))
 
     def open(self, n):
         return self.get(self.links[n])
@@ -349,7 +349,7 @@ def give_second_seat(site):
 def test_account_continues_in_its_next_seat_and_the_first_tab_does_not_follow(site, round_id):
     client = give_second_seat(site)
     names = [db.fetch(load_member, key).names["en"] for key in site.scenario.member_ids]
-    receipt = Page(client, client.get(f"/rounds/{round_id}/sign")).press("Approve and sign", title="Counsel")
+    receipt = Tab(client, client.get(f"/rounds/{round_id}/sign")).press("Approve and sign", title="Counsel")
     first_tab = follow(receipt, "Back to letter")
     last = receipt.press(f"Continue with {names[1]}").press("Approve and sign", title="Director")
     assert get_answer(site, round_id, 1) is not None
@@ -478,7 +478,7 @@ def test_every_link_in_a_case_stays_with_its_company(group):
             assert parse_qs(target.query)["acting_for"] == [group.member_ids[0]], href
             response = group.client.get(href, follow_redirects=True)
             if response.mimetype == "text/html":
-                waiting.append(page := Page(group.client, response))
+                waiting.append(page := Tab(group.client, response))
                 assert group.names[0] in page.text, href
     assert len(seen) > 5
 

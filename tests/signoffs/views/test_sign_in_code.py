@@ -9,7 +9,7 @@ from portal import db
 from portal.identity.models import SignInSession
 from portal.identity.people.service import get_people
 from portal.members.models import Member
-from tests.signoffs.views.browsing import Page, open_link
+from tests.signoffs.views.browsing import Tab, open_link
 from tests.support.scenario import create_test_campaign
 from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
 from tests.support.scenarios.voting_site import open_vote
@@ -22,7 +22,7 @@ RECEIPT = "Your answer has been recorded."
 
 def ask_for_code(site, email=EMAIL, path="/sign-in"):
     client = site.app.test_client()
-    return Page(client, client.get(path, follow_redirects=True)).press("Email me a code", email=email)
+    return Tab(client, client.get(path, follow_redirects=True)).press("Email me a code", email=email)
 
 
 @pytest.fixture
@@ -117,7 +117,7 @@ def test_form_survives_the_end_of_the_session(site, signing_page):
 def test_account_holder_signs_under_their_request_without_the_link(site, round_id):
     (person,) = db.fetch(get_people, [site.member(0).person_id]).values()
     asked, client = request_signature(site, round_id, 0, person.email), site.client(site.member(0))
-    page = Page(client, client.get(f"/rounds/{round_id}/sign?signer={asked.id}"))
+    page = Tab(client, client.get(f"/rounds/{round_id}/sign?signer={asked.id}"))
     page.press("Approve and sign", title="Counsel")
     assert get_answer(site, round_id).act["evidence"]["signature_request"]["id"] == asked.id
 

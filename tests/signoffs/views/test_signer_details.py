@@ -13,11 +13,11 @@ from portal.sending.drafts import create_letter
 from portal.signoffs.answers.history import get_job_title_in_any_case
 from portal.signoffs.requests import service as requests
 from portal.works.submissions.latest import get_latest_submission
-from tests.signoffs.views.browsing import Page, open_link, sign
+from tests.signoffs.views.browsing import Tab, open_link, sign
 from tests.support.scenarios.link_signer import get_answer, request_signer
 from tests.support.scenarios.office import LETTER, Office
 from tests.support.scenarios.voting_site import SIGN, open_vote
-from tests.support.sending.link_visitor import Visitor
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.signoffs.requests import EMAIL
 from tests.support.stubs import replace_function
 
@@ -36,7 +36,7 @@ def round_id(site):
 
 def open_signed_in(site, round_id):
     client = site.client(site.member(0))
-    return Page(client, client.get(f"/rounds/{round_id}/sign"))
+    return Tab(client, client.get(f"/rounds/{round_id}/sign"))
 
 
 def open_follow_up(site):
@@ -67,7 +67,7 @@ def test_account_holders_title_is_offered_in_another_case_but_not_by_its_link(si
     company = next(iter(seat.member_names.values()))
     view = Office(staff, {}, letter).send(f"{company}, {seat.person_name}, {seat.email}")
     assert open_signed_in(site, view.id).value("title") == "Studio Head"
-    visitor = Visitor(site.app, seat.email)
+    visitor = LinkVisitor(site.app, seat.email)
     assert "Studio Head" not in visitor.client.get(visitor.link).text
     assert not db.fetch(get_job_title_in_any_case, signer.member_id, site.member(1).person_id)
     assert not db.fetch(get_job_title_in_any_case, site.member(1).member_id, signer.person_id)

@@ -20,8 +20,8 @@ from portal.signoffs.rounds import closing
 from portal.signoffs.rounds.closing import cancel_round, close_round_if_due
 from portal.signoffs.sign_on import links, supporters
 from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
+from tests.support.client import hidden_fields
 from tests.support.factories import configure
-from tests.support.html_checks import hidden_fields
 from tests.support.scenarios import corrections as correcting
 from tests.support.scenarios.link_signer import Signer
 from tests.support.signoffs.requests import EMAIL

@@ -14,7 +14,7 @@ from portal.signoffs.rounds import reminders
 from portal.signoffs.signed_works.confirmation import find_unsigned_lists, find_waiting_signers
 from portal.works.formats import spreadsheet
 from portal.works.submissions.service import load_submission_rows
-from tests.signoffs.views.browsing import Page, open_link, sign
+from tests.signoffs.views.browsing import Tab, open_link, sign
 from tests.support.queued_mail import read_mail
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.link_signer import get_answer, request_signer
@@ -92,7 +92,7 @@ def test_staff_see_a_list_that_was_signed_without(site, round_id, upload, is_imp
     view = db.fetch(service.get_round_unchecked, round_id)
     assert db.fetch(find_unsigned_lists, view, [answer]) == {answer.member_id: None}
     staff = site.client(site.scenario.staff)
-    status = Page(staff, staff.get(f"/campaigns/{campaign_id}/status", follow_redirects=True))
+    status = Tab(staff, staff.get(f"/campaigns/{campaign_id}/status", follow_redirects=True))
     assert "List not submitted yet" in status.text
 
 

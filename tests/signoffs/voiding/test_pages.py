@@ -22,10 +22,10 @@ from tests.support.members.invitations import hand_over, newest_token
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.link_signer import get_signer_actor
 from tests.support.scenarios.offline_answers import add_user
+from tests.support.sessions import client_with
 from tests.support.signoffs.requests import (
     EMAIL,
     answer,
-    client_with,
     create_account,
     manage,
     send_request,

@@ -18,7 +18,7 @@ from portal.core.permissions import Role
 from portal.identity.people.service import create_person
 from portal.members.seats.service import add_seat
 from tests.support.audit.contents import read_emails
-from tests.support.client import CODE_PATTERN
+from tests.support.client import CODE_PATTERN, Page, get_form, read_form
 from tests.support.crawl import SimilarUrlFilter, resolve_local_url
 from tests.support.sessions import client_for, ensure_authenticator
 from tests.support.tiers import PATIENCE
@@ -55,7 +55,7 @@ def crawl(
             for form in page.xpath("//form[@method='post'][contains(@action, '/bundle')]") if full else ():
                 if form.action not in exports:
                     exports.add(form.action)
-                    targets.append(client.post(form.action, data=dict(form.form_values())).location or url)
+                    targets.append(client.post(form.action, data=read_form(form)).location or url)
                     run_worker(client.application)
         origin = client.application.extensions["rensho-settings"].base_url
         queue += filter(None, (resolve_local_url(url, target.removeprefix(origin)) for target in targets))
@@ -96,10 +96,8 @@ def enter_by_link(app: Flask, email: str, link: str) -> FlaskClient:
 
 
 def _submit(client: FlaskClient, page: TestResponse, name: str, value: str) -> TestResponse:
-    form = lxml.html.fromstring(page.text).xpath(
-        "//form[.//*[@name=$name] or @id=//*[@name=$name]/@form]", name=name
-    )[-1]
-    data = dict(form.form_values()) | {name: value}
+    form = get_form(Page(page).html.xpath("//main//*[@name=$name]", name=name)[-1])
+    data = read_form(form) | {name: value}
     return client.post(form.action or page.request.path, data=data, follow_redirects=True)
 
 

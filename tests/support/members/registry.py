@@ -12,7 +12,7 @@ from portal.members.registry.service import set_association
 from portal.members.seats.service import add_seat
 from tests.support.app import create_test_app
 from tests.support.factories import ASSOCIATION, PASSWORD
-from tests.support.pages import Browser
+from tests.support.sessions import AccountBrowser
 
 NOW = datetime.now(UTC)
 
@@ -42,7 +42,7 @@ def registry_app(database, tmp_path):
 
 @pytest.fixture
 def registrar(registry_app):
-    browser = Browser(registry_app)
+    browser = AccountBrowser(registry_app)
     browser.sign_in("sakura@alliance.example", PASSWORD)
     return browser
 
@@ -51,6 +51,6 @@ def sign_in_member_user(app, member, *roles, email="aya@mizuki.example"):
     actor = system_actor(NOW)
     person = db.run(create_person, actor, email=email, name="水城 彩", language="ja", password=PASSWORD)
     db.run(add_seat, actor, person_id=person.id, member_id=member.id, roles=roles, authority="Director")
-    browser = Browser(app)
+    browser = AccountBrowser(app)
     browser.sign_in(email, PASSWORD)
     return browser

@@ -10,8 +10,8 @@ from portal.core.permissions import Role
 from portal.members.registry.service import set_association
 from tests.support.app import create_test_app
 from tests.support.factories import ASSOCIATION, PASSWORD, add_staff
-from tests.support.pages import Browser
 from tests.support.servers import free_port
+from tests.support.sessions import AccountBrowser
 
 SYSTEM = system_actor(datetime.now(UTC))
 ADMIN = "hana@alliance.example"
@@ -30,8 +30,8 @@ def open_portal(sqlite_database, tmp_path):
     db.run(set_association, SYSTEM, **ASSOCIATION, language="en", settings={"assurance": "standard"})
     add_staff(ADMIN, Role.administrator, Role.case_manager, password=PASSWORD)
 
-    def open_with(**changes) -> Browser:
-        browser = Browser(create_test_app(tmp_path, **changes))
+    def open_with(**changes) -> AccountBrowser:
+        browser = AccountBrowser(create_test_app(tmp_path, **changes))
         browser.sign_in(ADMIN, PASSWORD)
         browser.post("/language", page="/settings", language="en")
         return browser
@@ -40,10 +40,10 @@ def open_portal(sqlite_database, tmp_path):
 
 
 @pytest.fixture
-def administrator(open_portal) -> Browser:
+def administrator(open_portal) -> AccountBrowser:
     return open_portal()
 
 
-def get_current(browser: Browser):
+def get_current(browser: AccountBrowser):
     """Return the installation with its stored settings applied."""
     return browser.client.application.extensions["rensho-installation"].current()

@@ -1,12 +1,11 @@
 """Change a company's people as staff."""
 
-import lxml.html
-
 from portal import db
 from portal.members.people import service as people
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.registry.service import get_member
 from portal.people.listing import list_people
+from tests.support.client import Page
 from tests.support.sessions import client_for
 from tests.support.signoffs.requests import EMAIL
 
@@ -29,10 +28,8 @@ def make_kana_contact(scenario, member=0):
 
 def post_form(client, path, field, **changes):
     """Submit the form that has *field* with its defaults, as a browser would."""
-    response = client.get(path, follow_redirects=True)
-    form = next(form for form in lxml.html.fromstring(response.text).forms if field in form.inputs)
-    data = dict(form.form_values()) | changes
-    return client.post(form.action or response.request.path, data=data, follow_redirects=True)
+    form = Page(client.get(path, follow_redirects=True)).find_form(field)
+    return form.send(client, follow_redirects=True, **changes)
 
 
 def edit(app, scenario, page, address, **changes):

@@ -2,22 +2,14 @@
 
 from portal import db
 from portal.drafting import working_copy
-from tests.support.html_checks import page
+from tests.support.client import hidden_fields
+from tests.support.html_checks import read_text_areas
 from tests.support.scenario import SignoffScenario
 
 
 def get_form_fields(html: str) -> dict[str, str]:
     """Return the page's hidden fields and text areas, by name."""
-    root = page(html)
-    values = {
-        element.get("name"): element.get("value", "")
-        for element in root.iter("input")
-        if element.get("type") == "hidden"
-    }
-    values |= {
-        element.get("name"): "".join(element.itertext()).removeprefix("\n")
-        for element in root.iter("textarea")
-    }
+    values = hidden_fields(html) | read_text_areas(html)
     return {name: value for name, value in values.items() if name != "language"}
 
 

@@ -3,7 +3,6 @@
 import re
 from email import message_from_bytes, policy
 
-import pyotp
 import pytest
 from flask import Flask
 
@@ -12,9 +11,9 @@ from portal.app import create_app
 from portal.config.environment import from_environment
 from portal.core.ids import new_id
 from tests.support.cli import run_command
-from tests.support.client import Browser
+from tests.support.client import Browser, read_authenticator
 from tests.support.databases import empty_postgres
-from tests.support.html_checks import ValidatingClient, links, page
+from tests.support.html_checks import ValidatingClient
 from tests.support.worker import run_worker
 
 PASSWORD = "paper boats under the bridge"
@@ -24,18 +23,8 @@ class User(Browser):
     """A person with a browser and a mailbox."""
 
     def __init__(self, app: Flask, email: str) -> None:
-        super().__init__(app)
+        super().__init__(app, "en")
         self.app, self.email = app, email
-
-    @property
-    def path(self) -> str:
-        return self.response.request.path
-
-    def follow_link(self, pattern: str) -> User:
-        """Open the first link on the current page whose target matches *pattern*."""
-        return self.open_page(
-            next(href for href in links(page(self.response.text)) if re.search(pattern, href))
-        )
 
     def follow_mail(self, prefix: str) -> User:
         """Open the newest link starting with *prefix* that was mailed to this user."""
@@ -45,12 +34,11 @@ class User(Browser):
         text = "\n".join(
             mail.get_body(("plain",)).get_content() for mail in mails if self.email in mail["To"]
         )
-        return self.open_page(re.findall(rf"http://localhost:8000({prefix}\S+)", text)[-1])
+        return self.open(re.findall(rf"http://localhost:8000({prefix}\S+)", text)[-1])
 
     def accept_invitation(self) -> User:
-        self.submit_form(name=self.email.partition("@")[0].title(), password=PASSWORD, answer="accept")
-        secret = re.search(r'<code class="secret">([A-Z2-7-]+)', self.response.text)[1].replace("-", "")
-        return self.submit_form(new_code=pyotp.TOTP(secret).now())
+        self.submit(name=self.email.partition("@")[0].title(), password=PASSWORD, answer="accept")
+        return self.submit(new_code=read_authenticator(self.page).now())
 
 
 @pytest.fixture(params=["sqlite", pytest.param("postgres", marks=pytest.mark.postgres)])
@@ -67,7 +55,7 @@ def new_portal(request, tmp_path):
 
 def set_up_association(staff: User) -> User:
     """Enter the association and return its officer."""
-    staff.open_page("/association/edit").submit_form(
+    staff.open("/association/edit").submit(
         name_en="Fictional Content Alliance",
         name_ja="架空コンテンツ連合会",
         code="FCA",
@@ -76,7 +64,7 @@ def set_up_association(staff: User) -> User:
         contact="secretariat@alliance.example",
     )
     officer = User(staff.app, "makoto@alliance.example")
-    staff.open_page("/association/invite").submit_form(
+    staff.open("/association/invite").submit(
         email=officer.email, roles="officer", title_en="President", title_ja="代表理事", password=PASSWORD
     )
     return officer.follow_mail("/invitation/").accept_invitation()

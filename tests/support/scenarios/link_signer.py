@@ -15,7 +15,7 @@ from portal.signoffs.requests import service as requests
 from portal.web.context import current_actor
 from portal.wiring.current_user import load_user
 from portal.works.submissions.latest import get_latest_submission
-from tests.support.html_checks import hidden_fields
+from tests.support.client import hidden_fields, require_status
 from tests.support.signoffs.requests import EMAIL, set_invited, start_code_session
 from tests.support.stubs import replace_function
 
@@ -39,9 +39,9 @@ class Signer:
         """Press "Approve and sign" and return the next page."""
         letter = self.client.get(f"{self.path}?edit=1")  # Not the code page of an earlier attempt.
         fields = read_defaults(letter.text) | {"title": "General Counsel", "task": ""}
-        response = self.client.post(self.path, data={"naming": "public"} | fields | answer)
-        assert response.status_code == status, response.text[:4000]
-        return response.text
+        return require_status(
+            self.client.post(self.path, data={"naming": "public"} | fields | answer), status
+        ).text
 
     def confirm(self, page, code=None, **more):
         """Enter the latest code, or *code*, and follow redirects."""

@@ -5,7 +5,6 @@ from datetime import UTC, datetime, timedelta
 
 import lxml.html
 import sqlalchemy as sa
-from werkzeug.datastructures import MultiDict
 
 from portal import db
 from portal.core.actor import system_actor
@@ -25,13 +24,19 @@ from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.receipts.document import DisplayedDigests
 from tests.support.actors import make_actor
 from tests.support.arguments import make_submitted
+from tests.support.client import read_form
 from tests.support.factories import configure
 from tests.support.members.invitations import accept_as_invitee
 from tests.support.queued_mail import read_secret
 from tests.support.scenario import CONSENTS
 from tests.support.scenarios.office import LETTER, restore_office
-from tests.support.sessions import ensure_authenticator, next_code, restore_step_up, start_test_session
-from tests.support.signoffs.requests import client_with
+from tests.support.sessions import (
+    client_with,
+    ensure_authenticator,
+    next_code,
+    restore_step_up,
+    start_test_session,
+)
 
 ACME = "Acme, Inc."
 KANA = CompanyPerson("legal@acme.example", "Kana Mori")
@@ -92,7 +97,7 @@ class Replacement:
         self.form = next(one for one in lxml.html.fromstring(response.text).forms if field in one.inputs)
 
     def post(self, **entries):
-        data = MultiDict(self.form.form_values()).to_dict(flat=False) | self.entries | entries
+        data = read_form(self.form) | self.entries | entries
         return self.client.post(self.form.action or self.page.request.path, data=data)
 
     def submit(self, **entries):

@@ -4,8 +4,6 @@ import io
 from dataclasses import replace
 from datetime import UTC, datetime
 
-import lxml.html
-
 from portal import db
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
@@ -13,14 +11,9 @@ from portal.drafting.discussion import proposal_queries
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
 from tests.support.app import client_of
+from tests.support.client import Page
 from tests.support.drafting.word_editor import WordSimulator
-from tests.support.signing import read_submission
-
-
-def read_form(response, label, within=""):
-    """Return the URL and the values that the button *label* would submit."""
-    page = lxml.html.fromstring(response.text)
-    return read_submission(page.xpath(f"//main{within}//button[normalize-space()=$label]", label=label)[0])
+from tests.support.signing import click
 
 
 class SharedDraft:
@@ -57,7 +50,7 @@ class SharedDraft:
         page = client.get(
             f"/revisions/{self.revision.id}/passages/{section.id}/{section.blocks[paragraph].id}"
         )
-        url, values = read_form(page, "Submit proposal")
+        url, values = Page(page).read_button("Submit proposal")
         for old, new in replacements.items():
             values["en-text"] = values["en-text"].replace(old, new)
         assert client.post(url, data=values | {"en-kind": kind}).status_code == 303
@@ -65,36 +58,32 @@ class SharedDraft:
 
     def decide(self, url, **fields):
         """Submit the form for *url* in the list of comments."""
-        page = lxml.html.fromstring(self.staff.get(f"{self.path}/comments").text)
-        _, values = read_submission(page.xpath("//form[@action=$url]//button", url=url)[0])
-        return self.staff.post(url, data=values | fields)
+        page = Page(self.staff.get(f"{self.path}/comments"))
+        button = page.html.xpath("//form[@action=$url]//button", url=url)[0]
+        return self.staff.post(url, data=page.read_button(button).fill(**fields))
 
     def download(self, client=None):
         """Download the working copy from the editor, and open it in Word."""
         client = client or self.staff
-        url, values = read_form(client.get(f"{self.path}/edit"), "Download Word file")
-        return WordSimulator(client.post(url, data=values).data)
+        return WordSimulator(
+            Page(client.get(f"{self.path}/edit")).read_button("Download Word file").send(client).data
+        )
 
     def upload(self, data, client=None, name="letter.docx"):
         """Upload a file in the editor, and return the page that shows its unsaved text."""
         client = client or self.staff
-        url, values = read_form(client.get(f"{self.path}/edit"), "Upload file")
-        return client.post(url, data=values | {"file": (io.BytesIO(data), name)})
+        form = Page(client.get(f"{self.path}/edit")).read_button("Upload file")
+        return form.send(client, file=(io.BytesIO(data), name))
 
     def preview_word_file(self, data, company=0):
         """Upload a Word file as a company, and return the page that lists its changes."""
         client = self.companies[company]
-        url, values = read_form(client.get(f"/revisions/{self.revision.id}/word"), "Preview changes")
-        return client.post(
-            url, data=values | {"file": (io.BytesIO(data), "edits.docx")}, follow_redirects=True
-        )
+        form = Page(client.get(f"/revisions/{self.revision.id}/word")).read_button("Preview changes")
+        return form.send(client, file=(io.BytesIO(data), "edits.docx"), follow_redirects=True)
 
     def propose_word_file(self, data, company=0):
         """Upload a Word file as a company, and submit the items that are selected by default."""
-        preview = self.preview_word_file(data, company)
-        url, values = read_form(preview, "Submit selected items")
-        selected = lxml.html.fromstring(preview.text).xpath("//input[@name='take'][@checked]/@value")
-        return self.companies[company].post(url, data=values | {"take": selected}, follow_redirects=True)
+        return click(self.companies[company], self.preview_word_file(data, company), "Submit selected items")
 
     def list_proposals(self):
         return db.read(proposal_queries.list_proposals, self.scenario.staff, revision_id=self.revision.id)
@@ -107,5 +96,5 @@ class SharedDraft:
 
     def submit(self, page, label, field="text", old="", new=""):
         """Replace *old* in a field of the open *page*, and press *label*."""
-        url, values = read_form(page, label)
+        url, values = Page(page).read_button(label)
         return self.staff.post(url, data=values | {field: values.get(field, "").replace(old, new)})

@@ -4,8 +4,6 @@ import json
 from dataclasses import replace
 from datetime import UTC, datetime
 
-import lxml.html
-
 from portal import db
 from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
 from portal.letters.issuance import snapshot
@@ -13,9 +11,10 @@ from portal.letters.preflight.service import check_round
 from portal.members.registry.service import edit_member, load_member
 from portal.members.registry.validation import MemberRow
 from portal.signoffs.rounds.freezing import preview_issuance
+from tests.support.client import Page, require_status
 from tests.support.scenarios.office import LINES
 from tests.support.scenarios.status_page import ACME
-from tests.support.sending.link_visitor import JANE, Visitor
+from tests.support.sending.link_visitor import JANE, LinkVisitor
 from tests.support.sessions import client_for
 from tests.support.worker import run_jobs
 
@@ -40,18 +39,19 @@ class SignerNames:
         run_jobs(datetime.now(UTC))
 
     def sign(self, **fields):
-        return Visitor(self.app).press("Approve and sign", **ANSWER, **fields).enter_code("Confirm and sign")
+        return (
+            LinkVisitor(self.app).press("Approve and sign", **ANSWER, **fields).enter_code("Confirm and sign")
+        )
 
     def submit(self, path, field, **changes):
         """As staff, submit the page's form that has *field*, then run the jobs that follow."""
         client = client_for(self.app, self.office.staff.person_id)
-        form = next(one for one in lxml.html.fromstring(client.get(path).text).forms if field in one.inputs)
-        assert client.post(form.action or path, data=dict(form.form_values()) | changes).status_code == 303
+        require_status(Page(client.get(path)).find_form(field).send(client, **changes), 303)
         self.run_jobs()
 
     def correct(self, name):
         page = client_for(self.app, self.office.staff.person_id).get(f"/members/{self.member_id}")
-        (path,) = lxml.html.fromstring(page.text).xpath("//a[contains(@href, '/people/correct')]/@href")
+        (path,) = Page(page).find_links("/people/correct")
         self.submit(path, "email", name=name)
 
     def list_receipts(self):

@@ -1,15 +1,13 @@
 """Submit the Signers page as a browser would."""
 
-import lxml.html
+from tests.support.client import Page, read_form, require_status
 
 
 def submit_signers(client, page, status=None, **fields):
     """Submit the HTML *page* with *fields* changed, and return the response."""
-    form = lxml.html.fromstring(page).get_element_by_id("import")
-    form.extend(form.xpath("//*[@form='import']"))  # The import settings are outside the form.
-    response = client.post(form.action, data=dict(form.form_values()) | fields)
-    assert status in {None, response.status_code}, response.text[-6000:]
-    return response
+    form = Page(page).html.get_element_by_id("import")
+    response = client.post(form.action, data=read_form(form) | fields)
+    return require_status(response, status) if status else response
 
 
 def enter_signers(client, letter_id, **fields):

@@ -3,18 +3,19 @@
 from datetime import UTC, datetime
 
 import pytest
+import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Factor, FactorKind, system_actor
+from portal.core.actor import system_actor
 from portal.core.ids import new_id
-from portal.identity import sessions
+from portal.identity.models import Person
+from portal.identity.people.passwords import hash_password
 from portal.identity.people.service import create_person
 from portal.identity.sso.providers import build_sso_config
 from tests.support.app import create_test_app
 from tests.support.factories import PASSWORD
-from tests.support.pages import Browser
 from tests.support.rows import insert
-from tests.support.sessions import restore_step_up
+from tests.support.sessions import AccountBrowser, encode_cookie, restore_step_up, start_test_session
 from tests.support.sso.world import SsoWorld
 
 
@@ -28,26 +29,16 @@ def sso_portal(database, mock_provider, sso_config, tmp_path) -> SsoWorld:
     return scenario
 
 
-def signed_in(world: SsoWorld, person_id: str, seat: str | None = None) -> Browser:
+def signed_in(world: SsoWorld, person_id: str, seat: str | None = None) -> AccountBrowser:
     """Return a browser with a two-factor session for the user, who can step up with `PASSWORD`."""
-    browser = Browser(world.app)  # type: ignore[attr-defined]
-    actor = system_actor(datetime.now(UTC))
-    factors = [Factor(FactorKind.password, actor.at), Factor(FactorKind.totp, actor.at)]
-
-    def open_session(session, actor):
-        from portal.identity.models import Person
-        from portal.identity.people import passwords
-
-        session.get_one(Person, person_id).password_hash = passwords.hash_password(PASSWORD)
-        return sessions.open_session(session, actor, person_id=person_id, factors=factors, seat_id=seat)
-
-    grant = db.run(open_session, actor)
-    with browser.client.session_transaction() as cookie:
-        cookie["_user_id"], cookie["_fresh"], cookie["language"] = grant.token, True, "en"
+    password = sa.update(Person).where(Person.id == person_id).values(password_hash=hash_password(PASSWORD))
+    db.run(lambda session, _actor: session.execute(password).close(), system_actor(datetime.now(UTC)))
+    browser, token = AccountBrowser(world.app), start_test_session(person_id, seat).token
+    browser.client.set_cookie("rensho", encode_cookie(world.app, token, language="en"))
     return browser
 
 
-def administrator(world: SsoWorld) -> Browser:
+def administrator(world: SsoWorld) -> AccountBrowser:
     """Create an administrator and return a browser in which she is signed in."""
 
     def create_staff(session, actor):
@@ -62,12 +53,7 @@ def administrator(world: SsoWorld) -> Browser:
     return signed_in(world, *db.run(create_staff, system_actor(datetime.now(UTC))))
 
 
-def start_flow(browser: Browser, path: str) -> str:
-    """Return the provider URL to which *path* redirects."""
-    return browser.where(path)
-
-
-def finish_flow(world: SsoWorld, browser: Browser, address: str) -> tuple[int, str, str]:
+def finish_flow(world: SsoWorld, browser: AccountBrowser, address: str) -> tuple[int, str, str]:
     """Authorize at the provider, open the callback URL, and return the status, location and body."""
     reply = browser.client.get(
         f"/oidc/{world.provider}/callback", query_string=world.server.authorize(address)

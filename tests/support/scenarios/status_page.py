@@ -5,7 +5,8 @@ import io
 
 import lxml.html
 
-from tests.support.scenarios.voting_site import Site
+from tests.support.client import read_form
+from tests.support.sessions import client_for
 
 ACME, AOZORA = "Acme, Inc.", "株式会社青空"
 
@@ -15,16 +16,16 @@ class Status:
 
     def __init__(self, app, office):
         self.client, self.path = (
-            Site(app, office).client(office.staff),
+            client_for(app, office.staff.person_id),
             f"/campaigns/{office.letter.campaign_id}/status",
         )
         self.open()
 
     def _show(self, response):
         assert response.status_code == 200
-        self.url, self.page = response.request.full_path, lxml.html.fromstring(response.text)
-        self.text = " ".join(self.page.text_content().split())
-        rows = self.page.xpath("//table[contains(@class, 'records')]/tbody/tr[th]")
+        self.url, self.html = response.request.full_path, lxml.html.fromstring(response.text)
+        self.text = " ".join(self.html.text_content().split())
+        rows = self.html.xpath("//table[contains(@class, 'records')]/tbody/tr[th]")
         self.rows = {row.xpath("string(th//span)"): row for row in rows}
         return self
 
@@ -40,7 +41,7 @@ class Status:
         return " ".join(self.rows[company].xpath("string(td/details)").split())
 
     def submit(self, form):
-        return self._show(self.client.post(form.action, data=dict(form.form_values()), follow_redirects=True))
+        return self._show(self.client.post(form.action, data=read_form(form), follow_redirects=True))
 
     def press(self, company):
         """Press the button in the row of *company*, which sends it a new link."""
@@ -50,5 +51,5 @@ class Status:
         return self.submit(form)
 
     def export(self):
-        data = self.client.get(self.page.xpath("//a[contains(@href, 'board.csv')]/@href")[0]).data
+        data = self.client.get(self.html.xpath("//a[contains(@href, 'board.csv')]/@href")[0]).data
         return list(csv.DictReader(io.StringIO(data.decode("utf-8-sig"))))

@@ -1,7 +1,6 @@
 """A letter for four companies, whose Signers and Review pages staff use as a browser would."""
 
 import lxml.html
-from werkzeug.datastructures import MultiDict
 
 from portal import db
 from portal.sending import service as sending
@@ -9,9 +8,9 @@ from portal.sending.signers import read_signer_table
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from tests.support.app import create_test_app
 from tests.support.arguments import circulation_arguments
+from tests.support.client import Page, read_form, require_status
 from tests.support.scenarios.office import LINES, restore_office
 from tests.support.sessions import client_for
-from tests.support.signoffs.review_form import read_review_form
 
 FOUR = f"{LINES}\nDelta GmbH, Dora Delta, dora@delta.example\nElm Books, Eli Elm, eli@elm.example"
 
@@ -48,14 +47,12 @@ class Unticking:
         form, boxes = self.open_signers()
         for name, is_ticked in ticks.items():
             boxes[name].checked = is_ticked
-        response = self.client.post(form.action, data=MultiDict(form.form_values()))
-        assert response.status_code == 303, response.text
+        response = require_status(self.client.post(form.action, data=read_form(form)), 303)
         return self.client.get(response.location, follow_redirects=True).text
 
     def send(self, review, button="send"):
-        data = {**read_review_form(review), button: "1", "note": "Reworded."}
-        response = self.client.post(f"/drafts/{self.letter_id}/review", data=data)
-        assert response.status_code == 303, response.text
+        form = Page(review).find_form(action="/review$")
+        require_status(form.send(self.client, note="Reworded.", **{button: "1"}), 303)
 
     @property
     def round(self):

@@ -1,6 +1,5 @@
 """An application with a client for each user of a sign-off scenario."""
 
-import re
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -16,6 +15,7 @@ from portal.sending.review import build_review, check_review
 from portal.signoffs.models import Visibility
 from portal.signoffs.rounds.terms import RoundTerms
 from tests.support.actors import make_actor
+from tests.support.client import hidden_fields, require_status
 from tests.support.scenario import DEADLINE
 from tests.support.sessions import client_for
 
@@ -33,21 +33,12 @@ class Site:
         return self.clients[actor.person_id]
 
     def get(self, actor, path, status=200):
-        response = self.client(actor).get(path)
-        assert response.status_code == status, response.get_data(as_text=True)[:3000]
-        return response.get_data(as_text=True)
+        return require_status(self.client(actor).get(path), status).text
 
     def post(self, actor, path, status=303, *, page=None, **data):
         """POST with the token of *page* (default: the same path), and its hidden fields."""
-        html = self.client(actor).get(page or path).get_data(as_text=True)
-        fields = {}
-        for tag in re.findall(r"<input[^>]*type=\"hidden\"[^>]*>", html):
-            name, value = re.search(r'name="([^"]*)"', tag), re.search(r'value="([^"]*)"', tag)
-            if name and name.group(1) != "next":
-                fields[name.group(1)] = value.group(1) if value else ""
-        response = self.client(actor).post(path, data={**fields, **data})
-        assert response.status_code == status, response.get_data(as_text=True)[:4000]
-        return response
+        fields = hidden_fields(self.client(actor).get(page or path).text)
+        return require_status(self.client(actor).post(path, data=fields | data), status)
 
     def member(self, n):
         """Return the actor of member *n*'s signatory."""

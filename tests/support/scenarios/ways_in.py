@@ -4,7 +4,6 @@ import re
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
-import pyotp
 import pytest
 import time_machine
 
@@ -15,13 +14,14 @@ from portal.identity.sso import discovery, providers
 from portal.identity.sso.providers import build_sso_config
 from portal.members.invitations.service import invite_person
 from portal.sending.drafts import create_letter
+from tests.support.client import read_authenticator
 from tests.support.factories import PASSWORD
 from tests.support.html_checks import ValidatingClient
 from tests.support.queued_mail import find_last
 from tests.support.scenarios.office import LETTER
-from tests.support.sending.link_visitor import JANE, Visitor
+from tests.support.sending.link_visitor import JANE, LinkVisitor
 from tests.support.sessions import client_for, ensure_authenticator, next_code
-from tests.support.signing import read_submission
+from tests.support.signing import SignerBrowser
 from tests.support.sso.mock_provider import CLIENT, SECRET, ProviderFaults, run_mock_provider
 
 ACME, _STAFF = "Acme, Inc.", "sam@ha.example"
@@ -29,11 +29,11 @@ RECORDED = "Your answer has been recorded."
 COMPANY_SIGN_IN, COMPANY_ACCEPT = "Sign in with your company account", "Accept with your Acme account"
 
 
-class Employee(Visitor):
+class Employee(LinkVisitor):
     """A browser whose user reads the mail to *address*, and has that address at Acme's provider."""
 
     def __init__(self, company, address, claims):
-        self.client = ValidatingClient(company.app, use_cookies=True)
+        SignerBrowser.__init__(self, ValidatingClient(company.app))  # There may be no link to open yet.
         self.address, self.server = address, company.server
         self.claims = {"sub": address, "email": address, **claims}
 
@@ -41,14 +41,14 @@ class Employee(Visitor):
     def link(self):
         return find_last(self.address, r"/sign/[\w-]+")
 
-    def _show(self, response):
+    def open(self, path, **options):
+        response = self.client.open(path, **options)
         while response.location:
             if response.location.startswith(self.server.issuer):
                 response = self._visit_provider(response)
             else:
                 response = self.client.get(response.location)
-        self.url = response.request.full_path
-        return super()._show(response)
+        return self.show(response)
 
     def _visit_provider(self, response):
         """Sign in at the provider, which omits the claims that are None."""
@@ -60,22 +60,8 @@ class Employee(Visitor):
         callback = re.sub(r"\w+$", "callback", response.request.path)
         return self.client.get(callback, query_string=self.server.authorize(response.location))
 
-    def open(self, path):
-        return self._show(self.client.get(path))
-
-    def press(self, label, **fields):
-        buttons = self.page.xpath("//main//button[normalize-space()=$label]", label=label)
-        assert buttons, self.text
-        action, values = read_submission(buttons[0])
-        return self._show(self.client.post(action or self.url, data=values | fields))
-
-    def post(self, path, **fields):
-        """Send a form that the page may not offer."""
-        token = self.page.xpath("//input[@name='csrf_token']/@value")[0]
-        return self._show(self.client.post(path, data={**fields, "csrf_token": token}))
-
     def has_field(self, name):
-        return bool(self.page.xpath("//main//*[@name=$name][not(@type='hidden')]", name=name))
+        return bool(self.html.xpath("//main//*[@name=$name][not(@type='hidden')]", name=name))
 
     def prove_address(self):
         return self.press("Email me a code").enter_code()
@@ -85,9 +71,8 @@ class Employee(Visitor):
 
     def pass_second_step(self):
         """Set up or use an authenticator app, if the page asks."""
-        for secret in self.page.find_class("secret"):
-            code = pyotp.TOTP(secret.text_content().replace("-", "")).now()
-            return self.press("Verify and continue", new_code=code)
+        if self.html.find_class("secret"):
+            return self.press("Verify and continue", new_code=read_authenticator(self.page).now())
         if self.has_field("code") and not self.has_field("naming"):
             return self.press("Continue", code=next_code(self.address))
         return self

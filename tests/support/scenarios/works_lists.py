@@ -16,7 +16,7 @@ from portal.works.claims.service import mark_joint
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.lists.service import reopen_list, replace_rows
 from portal.works.submissions.service import submit_list
-from tests.support.app import submit as submit_form
+from tests.support.client import submit as submit_form
 from tests.support.installations import open_test_installation
 from tests.support.scenarios.voting_site import Site
 from tests.support.table_imports import read_csv

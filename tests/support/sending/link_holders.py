@@ -14,7 +14,8 @@ from portal.works.lists.service import get_works_list, replace_rows
 from portal.works.submissions import service as submissions
 from tests.support.actors import anonymous_actor
 from tests.support.scenarios.link_signer import actor_at
-from tests.support.signoffs.requests import client_with, start_code_session
+from tests.support.sessions import client_with
+from tests.support.signoffs.requests import start_code_session
 
 JANE, OMAR, YUI = "jane@acme.example", "omar@acme.example", "yui@aozora.example"
 LINES = f"ACME, Jane Smith, {JANE}\nAozora Ltd, Yui Ono, {YUI}"

@@ -3,7 +3,6 @@
 import io
 from datetime import timedelta
 
-import lxml.html
 import pytest
 
 from portal import db
@@ -16,43 +15,29 @@ from tests.support.html_checks import ValidatingClient
 from tests.support.queued_mail import find_last
 from tests.support.scenarios.office import LETTER, LINES
 from tests.support.sessions import restore_step_up
-from tests.support.signing import read_submission
+from tests.support.signing import SignerBrowser
 
 JANE, YAMADA = "jane@acme.example", "yamada@aozora.example"
 
 
-class Visitor:
+class LinkVisitor(SignerBrowser):
     """A new browser, and the last link that was emailed to the address."""
 
     def __init__(self, app, address=JANE):
-        self.client, self.address = ValidatingClient(app, use_cookies=True), address
-        self.link = find_last(address, r"/sign/[\w-]+")
+        super().__init__(ValidatingClient(app))
+        self.address, self.link = address, find_last(address, r"/sign/[\w-]+")
         self.open(self.link)
 
-    def _show(self, response):
-        self.status, self.path = response.status_code, response.request.path
-        self.page = lxml.html.fromstring(response.text)
-        self.text = " ".join(self.page.xpath("//main")[0].text_content().split())
-        return self
-
-    def open(self, path):
-        return self._show(self.client.get(path, follow_redirects=True))
-
-    def follow(self, label):
-        return self.open(self.page.xpath("//main//a[normalize-space()=$label]/@href", label=label)[0])
-
-    def press(self, label, **fields):
-        button, *_ = self.page.xpath("//main//button[contains(., $label)]", label=label)
-        action, values = read_submission(button)
-        return self._show(self.client.post(action or self.path, data=values | fields, follow_redirects=True))
+    @property
+    def text(self):
+        """The text of the page's content. Inline markup does not split it."""
+        return " ".join(self.html.find(".//main").text_content().split())
 
     def enter_code(self, label="Continue"):
         return self.press(label, email_code=find_last(self.address, r"(?m)^\s*(\d{6})\s*$"))
 
     def start_session(self):
-        token = self.page.xpath("//input[@name='csrf_token']/@value")[0]
-        self._show(self.client.post(self.link, data={"csrf_token": token, "task": "view"}))
-        return self.enter_code()
+        return self.force(self.link, task="view").enter_code()
 
     def sign(self):
         return self.press("Approve and sign", title="Counsel").enter_code("Confirm and sign")
@@ -60,7 +45,7 @@ class Visitor:
     def upload(self):
         file = io.BytesIO(b"Title\nCloud Station\nPaper Moon"), "works.csv"
         self.press("Upload", file=file)
-        assert len(self.page.xpath("//form[@id='import']//input[@name='csrf_token']")) == 1
+        assert len(self.html.xpath("//form[@id='import']//input[@name='csrf_token']")) == 1
         return self.press("Submit this list")
 
 

@@ -1,16 +1,11 @@
 """Reach and submit the Review page."""
 
-import re
-from urllib.parse import urljoin
-
-import lxml.html
 import pytest
 
+from tests.support.client import Page, require_status
 from tests.support.scenarios.office import LINES
 from tests.support.scenarios.signers_page import enter_signers
 from tests.support.scenarios.voting_site import Site
-from tests.support.signing import read_submission
-from tests.support.signoffs.review_form import read_review_form
 
 
 @pytest.fixture
@@ -20,17 +15,9 @@ def office_site(app, office):
 
 def press(site, page, status, **fields):
     """Submit the Review page's form, and return the redirect location or the response text."""
-    path = re.search(r'action="(/drafts/\w+/review)"', page)[1]
-    response = site.client(site.scenario.staff).post(path, data={**read_review_form(page), **fields})
-    assert response.status_code == status, response.text[:6000]
+    form = Page(page).find_form(action=r"^/drafts/\w+/review$")
+    response = require_status(form.send(site.client(site.scenario.staff), **fields), status)
     return response.location or response.text
-
-
-def click(client, response, label, **fields):
-    """Press a button as a browser would, and return the final response."""
-    button, *_ = lxml.html.fromstring(response.text).xpath("//main//button[contains(., $label)]", label=label)
-    action, values = read_submission(button)
-    return client.post(urljoin(response.request.path, action), data=values | fields, follow_redirects=True)
 
 
 def open_review(site):

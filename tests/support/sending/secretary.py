@@ -4,13 +4,12 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
-from tests.support.client import FormParser
-from tests.support.html_checks import read_text_areas
+from tests.support.client import Page, read_form, require_status
 
 NEW = "/letters/new"
 
 
-class Secretary:
+class LetterAuthor:
     """Submits the main form of the current page, as a browser without JavaScript would."""
 
     def __init__(self, site):  # the fixture's value
@@ -18,20 +17,18 @@ class Secretary:
 
     def start(self, status=200, path=NEW, **fields):
         """Submit the first page. To get the parts page (200), ask for it unless ``check_parts`` is given."""
-        self.path, self.page = path, self.client.get(path).text
+        self.path, self.page = path, self.client.get(path, buffered=True).text
         if (status, path) == (200, NEW):
             fields.setdefault("check_parts", "y")
         return self.submit(status, **fields)
 
     @property
     def fields(self):
-        forms = FormParser(self.page[self.page.index("<main") :]).forms
-        return {name: values[0] for name, values in forms[0]["defaults"].items()} | read_text_areas(self.page)
+        return read_form(Page(self.page).html.xpath("//main//form[@method='post']")[0])
 
     def submit(self, status=303, **fields):
-        self.response = self.client.post(self.path, data=self.fields | fields)
-        assert self.response.status_code == status, self.response.text[-6000:]
-        self.page = self.response.text
+        response = self.client.post(self.path, data=self.fields | fields, buffered=True)
+        self.response, self.page = require_status(response, status), response.text
         return self
 
     def read_letter(self):

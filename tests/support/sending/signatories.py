@@ -6,7 +6,7 @@ from portal import db
 from portal.letters.issuance.snapshot import build_reviewed_record
 from portal.signoffs.rounds import freezing
 from tests.support.scenarios.office import list_rounds
-from tests.support.sending.link_visitor import JANE, Visitor
+from tests.support.sending.link_visitor import JANE, LinkVisitor
 from tests.support.sessions import restore_step_up
 
 
@@ -15,7 +15,7 @@ def visit(app):
     """Return a function that opens the last link sent to an address, in English."""
 
     def open_link(address=JANE):
-        visitor = Visitor(app, address)
+        visitor = LinkVisitor(app, address)
         with visitor.client.session_transaction() as cookie:
             cookie["language"] = "en"
         return visitor.open(visitor.link)
@@ -38,4 +38,4 @@ def list_signatories(app, office):
 
 def list_choices(visitor, name, state=""):
     """Return the values of the inputs called *name*. *state* is an XPath filter such as ``[@checked]``."""
-    return visitor.page.xpath(f"//input[@name='{name}']{state}/@value")
+    return visitor.html.xpath(f"//input[@name='{name}']{state}/@value")

@@ -16,8 +16,8 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.grants import declare_authority
 from portal.signoffs.service import get_round_unchecked
 from tests.support.actors import anonymous_actor
-from tests.support.app import submit
 from tests.support.arguments import make_submitted
+from tests.support.client import submit
 from tests.support.factories import PASSWORD, configure
 from tests.support.queued_mail import read_secret
 from tests.support.scenario import CONSENTS
@@ -65,14 +65,6 @@ def get_code(token, **later):
 def start_code_session(token, **later):
     """Open a code session."""
     return codes.open_code_session(anonymous_actor(**later), token=token, code=get_code(token, **later))
-
-
-def client_with(app, session_grant):
-    """Return a test client that is signed in to this session."""
-    client = app.test_client()
-    with client.session_transaction() as cookie:
-        cookie["_user_id"] = session_grant.token
-    return client
 
 
 def create_account(email=EMAIL, name="Kana Mori"):

@@ -1,12 +1,12 @@
 """A company's works list, as its pages show it."""
 
 import io
-import re
 
 from portal import db
 from portal.works.lists.service import get_draft_works
 from portal.works.lists.uploads import get_upload_preview
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import hidden_fields, read_token, require_status, submit
 from tests.support.html_checks import page, text_of
 
 
@@ -21,17 +21,15 @@ class WorksListPage:
         )
 
     def page_text(self, path=""):
-        response = self.client.get(self.home + path)
-        assert response.status_code == 200, response.text
-        return text_of(page(response.text))
+        return text_of(page(require_status(self.client.get(self.home + path), 200).text))
 
     def upload(self, data: bytes, name="works.csv"):
         return submit(self.client, f"{self.home}/upload", on=self.home, file=(io.BytesIO(data), name))
 
     def post_preview(self, path: str, **fields):
-        form = self.client.get(f"{self.home}/preview").text
-        upload_id = re.search(r'name="shown"[^>]*value="([^"]+)"', form)[1]
-        return submit(self.client, self.home + path, on=f"{self.home}/preview", shown=upload_id, **fields)
+        preview = self.client.get(f"{self.home}/preview").text
+        hidden = {"csrf_token": read_token(preview), "shown": hidden_fields(preview)["shown"]}
+        return self.client.post(self.home + path, data=hidden | fields)
 
     def works(self):
         return [

@@ -4,7 +4,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from tests.walk import goals
-from tests.walk.browser import Browser, Offer
+from tests.walk.browser import Offer, OfferBrowser
 from tests.walk.case import signing
 from tests.walk.case.editions import check_current_copy, describe_address
 from tests.walk.case.links import open_links, open_public_links
@@ -105,7 +105,7 @@ def download_current_copy(case: Case) -> Stage:
     remaining = case.sealed_signatories - {case.parts.tardy}
     tab = yield from case.press((yield from case.open(case.secretary, case.status)), label)
     case.faults += check_current_copy(case, "staff", tab.page, remaining)
-    browser = Browser(case.installation.app, case.options.language)
+    browser = OfferBrowser(case.installation.app, case.options.language)
     if not (link := browser.follow(case.public_page).find_offer(label)):
         raise GoalMissed("The public page does not offer the current copy")
     case.faults += check_current_copy(case, "the public", browser.follow(link), remaining)

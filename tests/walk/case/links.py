@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 
 from tests.walk.actors import Tab
-from tests.walk.browser import Browser, Page
+from tests.walk.browser import OfferBrowser, Page
 from tests.walk.case.visits import Case, Stage
 
 _GENERAL_PAGES = ("/help", "/settings", "/account", "/inbox", "/log", "/clauses", "/api", "/static")
@@ -20,14 +20,14 @@ def open_status_links(case: Case) -> Stage:
 
 
 def open_public_links(case: Case) -> None:
-    browser = Browser(case.installation.app, case.options.language)
+    browser = OfferBrowser(case.installation.app, case.options.language)
     page = browser.follow(case.public_page)
     if page.status != 200:
         case.faults.append(f"The public page answers {page}")
     case.faults += _check_links("the public", browser, page)
 
 
-def _check_links(reader: str, browser: Browser, page: Page) -> Iterator[str]:
+def _check_links(reader: str, browser: OfferBrowser, page: Page) -> Iterator[str]:
     """Follow one link of each kind, and those to every issued document."""
     links = {_VARIABLE_PARTS.sub("", offer.url): offer for offer in page.offers if offer.form is None}
     for link in links.values():

@@ -12,7 +12,7 @@ from tests.support.microsoft import MicrosoftMock
 from tests.support.sso.mock_provider import MockProvider, ProviderFaults
 from tests.walk import goals
 from tests.walk.actors import Actors, Step, Tab, advance_tab
-from tests.walk.browser import Browser, Offer
+from tests.walk.browser import Offer, OfferBrowser
 from tests.walk.case.options import Options
 from tests.walk.filling import Preset
 from tests.walk.goals import Goal
@@ -122,7 +122,7 @@ class Case(Actors):
 
     def open(self, person: Person, link: Offer, mail: Mail | None = None) -> Visit:
         """Follow *link*, and sign in if the page asks for that."""
-        person.browser = person.browser or Browser(
+        person.browser = person.browser or OfferBrowser(
             self.installation.app, self.options.language, partial(self._visit_provider, person)
         )
         tab = yield from self._use(Tab(person, person.browser, goals.READ, mail), link)

@@ -7,8 +7,9 @@ from urllib.parse import urlsplit
 
 import pyotp
 
+from tests.support.client import get_text
 from tests.support.pdf_files import make_pdf
-from tests.walk.browser import Browser, Offer, Page, Upload, get_text
+from tests.walk.browser import Offer, OfferBrowser, Page, Upload
 from tests.walk.case.visits import ZONE, GoalMissed, address
 from tests.walk.installation import Installation, Mail
 from tests.walk.people import PASSWORD
@@ -41,7 +42,7 @@ class User:
     page: Page
 
     def __init__(self, post: Post, email: str) -> None:
-        self.post, self.email, self.browser = post, email, Browser(post.installation.app)
+        self.post, self.email, self.browser = post, email, OfferBrowser(post.installation.app)
 
     @property
     def path(self) -> str:

@@ -13,7 +13,8 @@ from portal.lib import readings
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.lists import missing_readings
 from portal.works.lists.service import get_draft_page, get_draft_works, undo_last_change
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.html_checks import page, text_of
 from tests.support.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 

@@ -24,7 +24,8 @@ from portal.works.fields.work import (
 from portal.works.lists import duplicates
 from portal.works.lists.service import get_draft_page, undo_last_change
 from portal.works.matching.merge import merge_work_rows
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.html_checks import page, text_of
 from tests.support.works.sample_lists import MIST, ROCKET, make_works_scenario
 

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.support.app import submit
+from tests.support.client import submit
 from tests.support.workbooks import build_hidden_columns, build_xlsx
 from tests.support.works.list_page import WorksListPage
 from tests.support.works.sample_lists import make_works_scenario

@@ -21,7 +21,8 @@ from portal.works.lists.invalid_rows import get_invalid_row
 from portal.works.lists.service import get_draft_works, undo_last_change
 from portal.works.lists.uploads import confirm_upload, get_upload_preview
 from portal.works.models import Upload
-from tests.support.app import client_with_new_seat, submit
+from tests.support.app import client_with_new_seat
+from tests.support.client import submit
 from tests.support.workbooks import build_xlsx
 from tests.support.works.list_page import WorksListPage
 

@@ -12,7 +12,8 @@ from portal.core.digest import digest_bytes
 from portal.drafting.imports.reader import import_text
 from portal.sending.drafts import create_letter
 from portal.works.published_lists import service, tasks
-from tests.support.app import client_of, submit
+from tests.support.app import client_of
+from tests.support.client import submit
 from tests.support.scenarios.office import LETTER
 
 pytestmark = pytest.mark.integration

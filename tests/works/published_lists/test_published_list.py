@@ -29,8 +29,9 @@ from portal.works.published_lists.result_pages import ResultIndex
 from portal.works.published_lists.service import list_results
 from portal.works.submissions.review import return_submission
 from portal.works.submissions.service import submit_list
-from tests.support.app import client_of, create_test_app, submit
+from tests.support.app import client_of, create_test_app
 from tests.support.arguments import circulation_arguments
+from tests.support.client import submit
 from tests.support.scenarios.office import LETTER, create_office
 from tests.support.sending.link_holders import JANE, LINES, YUI, Holder, read_emails
 from tests.support.statements import record_statements

@@ -43,7 +43,8 @@ from portal.works.matching.diff import COMPARED_FIELDS, WorkDifference, diff_wor
 from portal.works.submissions import changes
 from portal.works.submissions import review as submissions_review
 from portal.works.submissions.review import get_submission_remarks, list_own_remarks, save_work_remark
-from tests.support.app import client_with_new_seat, create_test_app, submit
+from tests.support.app import client_with_new_seat, create_test_app
+from tests.support.client import submit
 from tests.support.databases import use_sqlite_copy
 from tests.support.html_checks import page, text_of
 from tests.support.tiers import sample_size
