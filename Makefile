@@ -95,6 +95,17 @@ coverage: test-setup $(VENV)/.browser ## branch coverage of make test, then of b
 	@$(MEASURED) $(PYTEST) -m integration $(ARGS)
 	@$(BIN)/coverage combine -q --append && $(BIN)/coverage report --skip-covered && $(call BRANCHES,both tiers)
 
+# Record again if the file has changed, because its line numbers may have.
+.coverage-tests: $(firstword $(subst :, ,$(WHERE))) | test-setup
+	@rm -f $@ $@.*
+	@-$(PYTEST) -p tools.tests_for $(or $(ARGS),-m 'not integration') >&2
+	@$(BIN)/coverage combine -q --rcfile=/dev/null --data-file=$@
+
+.PHONY: tests-for
+tests-for: $(if $(WHERE),.coverage-tests) ## list the tests that run a line or a template: WHERE=portal/app.py:120
+	@test -n "$(WHERE)" || { echo 'usage: make tests-for WHERE=FILE[:LINE]'; exit 2; }
+	@$(BIN)/python -m tools.tests_for $(WHERE)
+
 .PHONY: dist
 dist: $(VENV)/.dev ## build the sdist and the wheel into dist/
 	@$(BIN)/python -m build --no-isolation
