@@ -25,6 +25,7 @@ from portal.api.rest.operations import IDEMPOTENCY_KEY_PATTERN
 from portal.api.v1 import OPERATIONS
 from portal.core.ids import new_id
 from tests.api import scenario
+from tests.support.actors import system_now
 
 MAX_SECONDS = 2.0
 """Maximum seconds for any request in the long run."""
@@ -85,7 +86,7 @@ def _counting_middleware(app: Flask, counts: Counts):
 
 def _settings() -> str:
     """Return the Schemathesis configuration, which mixes real values with generated ones."""
-    past, soon = scenario.now().at, scenario.now().at + timedelta(days=5)
+    past, soon = system_now().at, system_now().at + timedelta(days=5)
     dictionaries = {f"path.{part}": values for part, values in scenario.list_path_values().items()}
     dictionaries |= {f"body.{name}": [past.isoformat()] for name in ("at", "captured_at", "received_at")}
     dictionaries |= {

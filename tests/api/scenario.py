@@ -3,7 +3,7 @@
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from pathlib import Path
 from wsgiref.simple_server import WSGIRequestHandler, make_server
 
@@ -16,7 +16,7 @@ from portal.api.rest.operations import API_PREFIX, Operation
 from portal.api.rest.scopes import Scope
 from portal.app import create_app
 from portal.config.settings import Settings
-from portal.core.actor import Actor, system_actor
+from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting.composition import brief as briefs
@@ -26,6 +26,7 @@ from portal.members.seats.service import add_seat
 from portal.rehearsal import demo, scenario
 from portal.signoffs.rounds.opening import open_round
 from tests.application import demo_after_issue
+from tests.support.actors import system_now
 
 TABLES = {
     "member_id": "member", "invitation_id": "invitation", "campaign_id": "campaign", "exhibit_id": "exhibit",
@@ -34,14 +35,9 @@ TABLES = {
 }  # fmt: skip
 
 
-def now() -> Actor:
-    """Return the system actor at the current time."""
-    return system_actor(datetime.now(UTC))
-
-
 def brief() -> str:
     """Return the example brief as TOML text."""
-    return examples.load_example_brief("brief.toml", now().at.date())
+    return examples.load_example_brief("brief.toml", system_now().at.date())
 
 
 def create_api_app(folder: Path, url: str = "") -> Flask:
@@ -49,7 +45,7 @@ def create_api_app(folder: Path, url: str = "") -> Flask:
     url = url or f"sqlite:///{folder / 'rensho.db'}"
     app = create_app(Settings(data_dir=folder, database_url=url, secret_key="s" * 40, demo=True))
     db.run_migrations(db.get_database())
-    campaign_id = demo.create_demo_data(now().at, app.extensions["rensho-installation"])
+    campaign_id = demo.create_demo_data(system_now().at, app.extensions["rensho-installation"])
     demo_after_issue.finish_demo_campaign(app)
     actor = demo_after_issue._staff(Role.case_manager)
     revision = scenario.publish_draft(
@@ -81,11 +77,13 @@ def operation_path(operation: Operation) -> str:
 
 def create_user(*roles: Role, member_id: str | None = None) -> Actor:
     """Create another staff user, or a user of *member_id*, and return their actor."""
-    person = db.run(create_person, now(), email=f"{new_id()}@alliance.example", name="霧島 光", language="en")
-    seat = db.run(
-        add_seat, now(), person_id=person.id, member_id=member_id, roles=roles or [Role.case_manager]
+    person = db.run(
+        create_person, system_now(), email=f"{new_id()}@alliance.example", name="霧島 光", language="en"
     )
-    return scenario.actor_for_seat(seat, now().at)
+    seat = db.run(
+        add_seat, system_now(), person_id=person.id, member_id=member_id, roles=roles or [Role.case_manager]
+    )
+    return scenario.actor_for_seat(seat, system_now().at)
 
 
 def token(actor: Actor | None = None, **kw) -> tokens.CreatedToken:

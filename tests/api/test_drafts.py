@@ -10,6 +10,7 @@ from portal.core.permissions import Role
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.members.registry.service import update_association_settings
 from tests.api import scenario
+from tests.support.actors import system_now
 from tests.support.drafting.letters import ENGLISH, FINISHED, export_to_word, import_document
 from tests.support.pdf_files import make_pdf
 
@@ -99,7 +100,7 @@ def test_changed_pdf_is_created_replaced_or_sent_only_with_confirmation(api):
         assert "signature was removed" in result["notices"][-1]["message"]
         return result
 
-    db.run(update_association_settings, scenario.now(), choices={"assurance": "standard"}, expected_digest="")
+    db.run(update_association_settings, system_now(), choices={"assurance": "standard"}, expected_digest="")
     sent = confirm(
         "/api/v1/letters/send",
         file=upload_pdf("First"),
@@ -107,7 +108,7 @@ def test_changed_pdf_is_created_replaced_or_sent_only_with_confirmation(api):
         addressee={"names": {"en": "Ministry"}},
         signers=[{"company": "Acme Ltd", "name": "Jane Smith", "email": "jane@acme.example"}],
         rule="1",
-        deadline=(scenario.now().at + timedelta(days=7)).isoformat(),
+        deadline=(system_now().at + timedelta(days=7)).isoformat(),
     )
     draft = f"/api/v1/drafts/{sent['letter_id']}"
     versions = api.get(f"{draft}/text").json["versions"]

@@ -25,6 +25,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.countersigning.service import countersign_letter
 from tests.api import scenario as api_scenario
 from tests.application import demo_after_issue
+from tests.support.actors import system_now
 from tests.support.issuing import issue_letter
 
 pytestmark = pytest.mark.integration
@@ -63,7 +64,7 @@ def file(name: str, text: str) -> dict[str, str]:
 
 
 def in_days(days: int) -> str:
-    return (api_scenario.now().at + timedelta(days=days)).isoformat()
+    return (system_now().at + timedelta(days=days)).isoformat()
 
 
 def test_generated_client_runs_campaign_from_import_to_response(api_app, call):
@@ -106,9 +107,7 @@ def test_generated_client_runs_campaign_from_import_to_response(api_app, call):
         "letters.publish_revision", draft.id, body={"versions": copy.versions.to_dict(), "note": "First."}
     )
     assert "Yet, in" in str(revision.document.to_dict())
-    db.run(
-        update_association_settings, api_scenario.now(), choices={"assurance": "standard"}, expected_digest=""
-    )
+    db.run(update_association_settings, system_now(), choices={"assurance": "standard"}, expected_digest="")
     vote = call(
         "rounds.open_round",
         revision.id,

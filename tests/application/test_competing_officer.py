@@ -176,7 +176,7 @@ def comment_and_object(scenario):
         comments.add_comment, rival, revision_id=scenario.round.revision_id, text="Zephyr noted", **comment
     )
     scenario.sign(3)
-    colleague = add_second_staff_user(scenario, scenario.staff.at)
+    colleague = add_second_staff_user(scenario.staff.at)
     confirm(scenario, propose(scenario), colleague)
     scenario.round = db.read(signoffs.get_round, scenario.staff, **scope)
     db.run(

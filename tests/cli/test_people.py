@@ -1,15 +1,13 @@
 """The commands that disable and enable accounts and end sessions."""
 
-from datetime import UTC, datetime
-
 import pytest
 
 from portal import db
-from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.identity.people.service import create_person
 from portal.identity.sessions import load_session
 from portal.members.seats.service import add_seat
+from tests.support.actors import system_now
 from tests.support.cli import run_command, use_installation
 from tests.support.sessions import start_test_session
 
@@ -17,10 +15,6 @@ pytestmark = [pytest.mark.variation, pytest.mark.usefixtures("close_database")]
 
 
 EMAIL = "aya@alliance.example"
-
-
-def system_now():
-    return system_actor(datetime.now(UTC))
 
 
 @pytest.mark.asvs("7.4.2", "7.4.5")

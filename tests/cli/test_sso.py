@@ -1,12 +1,10 @@
 """The ``oidc`` commands manage identity providers on both databases and reject invalid input."""
 
-from datetime import UTC, datetime
-
 import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Factor, FactorKind, system_actor
+from portal.core.actor import Factor, FactorKind
 from portal.core.ids import new_id
 from portal.identity.people.service import create_person
 from portal.identity.sessions import load_session, open_session
@@ -14,15 +12,12 @@ from portal.identity.sso import discovery
 from portal.identity.sso.presets import PRESETS
 from portal.members.registry.service import create_member
 from portal.members.registry.validation import member_row
+from tests.support.actors import system_now
 from tests.support.app import create_test_app
 from tests.support.rows import insert
 from tests.support.sso.mock_provider import ProviderFaults
 
 UNKNOWN_ID = "0" * 32
-
-
-def system_now():
-    return system_actor(datetime.now(UTC))
 
 
 @pytest.fixture

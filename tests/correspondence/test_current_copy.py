@@ -214,14 +214,7 @@ def test_late_signer_gets_letter_supplement_and_copy(app, make_scenario):
     scenario.sign(2, consents={**CONSENTS, "naming": "public", "listing": "withheld"})
     scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
     scenario.countersign()
-    added = db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_overdue=True,
-        accept_empty_annex=True,
-    )
+    added = scenario.reserve(installation, accept_overdue=True)
     issuance.seal_issue(scenario.staff, issue_id=added.id, installation=installation)
     (mail,) = (mail for to, mail in list_mail("letters/issued") if to == SILENT and mail["joined_late"])
     assert [file["name"].split()[0] for file in mail["_attachments"]] == [

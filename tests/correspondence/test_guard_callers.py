@@ -22,7 +22,6 @@ from portal.correspondence.inquiries import get_inquiry, raise_inquiry
 from portal.letters import embargo, press_text, supplements
 from portal.letters import service as letters
 from portal.letters.bundles.tasks import enqueue_bundle
-from portal.letters.issuance import service as issuance
 from portal.members.seats.authority import EvidenceUpload
 from portal.members.seats.service import end_seat, list_active_seats
 from portal.notifications import outbox
@@ -46,13 +45,7 @@ EMAIL = letter_email.LetterEmail(to=["legal@recipient.example"])
 
 def reserve(issued):
     scenario = issued.scenario
-    return db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=issued.installation,
-        accept_empty_annex=True,
-    )
+    return scenario.reserve(issued.installation)
 
 
 def test_withdrawn_letter_cannot_be_sent_extended_or_followed_up(issued):

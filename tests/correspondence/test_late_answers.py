@@ -125,7 +125,7 @@ def test_refusal_names_its_cause_and_keeps_the_form(issued):
 
 
 def test_supplements_own_form_also_checks_the_whole_case(issued):
-    add_second_staff_user(issued.scenario)
+    add_second_staff_user()
     pending = record(issued, 3, 3)
     assert "Recorded, not confirmed" in pending.open(f"/rounds/{issued.issue.round_id}").text
     pending.press("Withdraw record", **{"back-reason": "Wrong email."})
@@ -136,7 +136,7 @@ def test_correction_objection_and_narrowing_outdate_an_approval(sent):
     start, campaign_id = sent.staff.at, sent.round.campaign_id
     for member in (0, 1):
         sent.sign(member, consents={**CONSENTS, "naming": "public", "corrections": True})
-    amend(sent, actor=add_second_staff_user(sent, start + MINUTE))
+    amend(sent, actor=add_second_staff_user(start + MINUTE))
     assert db.fetch(get_first_sending, replace(sent.round, frozen_at=start)) == start + MINUTE
     submit_objection(sent, 0, at=start + 3 * MINUTE)
     signer = sent.at(sent.signatories[sent.member_ids[1]], start + 3 * MINUTE)
@@ -166,7 +166,7 @@ def enter(sent, minutes, decision="approve", *, corrections=True):
 
 def correct(sent):
     """Fix a typo after two minutes, and return a colleague who can confirm answers."""
-    colleague = add_second_staff_user(sent, sent.staff.at + 2 * MINUTE)
+    colleague = add_second_staff_user(sent.staff.at + 2 * MINUTE)
     amend(sent, actor=colleague)
     return sent.at(colleague, sent.staff.at + 9 * MINUTE)
 

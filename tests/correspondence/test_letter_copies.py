@@ -2,7 +2,7 @@
 
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from functools import partial
 from threading import Event
 
@@ -11,7 +11,6 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import system_actor
 from portal.core.errors import Conflict, ValidationError
 from portal.core.ids import new_id
 from portal.correspondence import email_draft, email_outcomes, letter_email, service
@@ -35,13 +34,14 @@ from portal.notifications.outbox import COVER_NOTE, enqueue_message
 from portal.notifications.smtp import connection
 from portal.notifications.smtp.transport import SmtpMailer
 from portal.ops.settings import store
+from tests.support.actors import system_now
 from tests.support.app import client_of
 from tests.support.correspondence.issued_letter import issue_or_restore
 from tests.support.html_checks import page, text_of
 from tests.support.microsoft import use_microsoft
 from tests.support.notifications.queue import Backend, GraphBackend, enqueue_mail, use_backend
 from tests.support.notifications.relay import HANG_UP
-from tests.support.races import together
+from tests.support.races import run_concurrently
 from tests.support.tiers import PATIENCE
 
 TO, SECOND, THIRD = "legal@recipient.example", "board@recipient.example", "clerk@recipient.example"
@@ -50,13 +50,9 @@ SECRET = "On behalf of Company 1"
 """That company is named only to the recipient."""
 
 
-def now(**delta):
-    return system_actor(datetime.now(UTC) + timedelta(**delta))
-
-
 def format_form_time():
     """Return the current time as staff in Tokyo enter it."""
-    return f"{now(hours=9).at:%Y-%m-%dT%H:%M}"
+    return f"{system_now(hours=9).at:%Y-%m-%dT%H:%M}"
 
 
 class Desk:
@@ -65,26 +61,27 @@ class Desk:
     def __init__(self, app, issued):
         self.issued, self.client = issued, client_of(app, issued.scenario.staff)
         self.form, self.status = f"/issues/{issued.letter.id}/send", f"/rounds/{issued.letter.round_id}"
-        db.run(lambda session, _actor: session.execute(sa.delete(Message)), now())
+        db.run(lambda session, _actor: session.execute(sa.delete(Message)), system_now())
 
     def connect(self, microsoft):
         secrets, values = self.issued.installation.settings.secrets, microsoft.connected_settings()
         db.run(
-            lambda session, _actor: store.write_section(session, store.Section.mail, values, secrets), now()
+            lambda session, _actor: store.write_section(session, store.Section.mail, values, secrets),
+            system_now(),
         )
 
     def send(self, to=(TO, SECOND, THIRD), cc=(), subject=None):
-        actor = replace(self.issued.scenario.staff, at=now().at)
+        actor = replace(self.issued.scenario.staff, at=system_now().at)
         email = letter_email.LetterEmail(to=to, cc=cc, subject=subject)
         self.issued.run(letter_email.send_letter, actor, email=email, installation=self.issued.installation)
 
     def work(self, **delta):
-        while deliver_due(now(**delta).at):
+        while deliver_due(system_now(**delta).at):
             pass
-        db.run(email_outcomes.record_outcomes, now())
+        db.run(email_outcomes.record_outcomes, system_now())
 
     def deliveries(self):
-        return self.issued.run(service.get_issue_correspondence, today=now().at.date()).deliveries
+        return self.issued.run(service.get_issue_correspondence, today=system_now().at.date()).deliveries
 
     def states(self):
         return [delivery.state for delivery in self.deliveries()]
@@ -246,7 +243,7 @@ def test_email_that_release_1_queued_with_a_cc_header_is_sent_as_recorded(desk):
             session.add(row)
 
     backend = use_backend(GraphBackend(UnknownOutcomeError("timed out")))
-    db.run(queue_as_release_1, now())
+    db.run(queue_as_release_1, system_now())
     desk.work()
     assert list_requests(backend) == [(TO, CC)]
     (form,) = lxml.html.fromstring(desk.client.get(desk.form).text).xpath("//main//form")
@@ -262,7 +259,7 @@ def test_preview_shows_no_sender_name_with_graph(desk, microsoft):
 
 def test_email_log_offers_to_resend_another_email_after_two_unknown_outcomes(desk):
     backend = use_backend(GraphBackend(*[UnknownOutcomeError("timed out")] * 2))
-    enqueue_mail(template="test", context={}, at=now().at)
+    enqueue_mail(template="test", context={}, at=system_now().at)
     for minutes in range(3):
         desk.work(minutes=minutes)
     assert len(backend.sent) == 2
@@ -319,7 +316,7 @@ def test_letter_is_not_repeated_if_the_smtp_reply_is_lost(desk, relay, monkeypat
     relay.replies["."] = reply
     desk.send([TO], [CC])
     for hours in range(3):
-        deliver_due(now(hours=hours).at, letters=True)
+        deliver_due(system_now(hours=hours).at, letters=True)
     desk.work()
     assert [relay.commands.count(f"RCPT TO:<{address}>") for address in (TO, CC)] == [1, 1]
     assert [delivery.is_outcome_unknown for delivery in desk.deliveries()] == [True, True]
@@ -342,7 +339,7 @@ def test_only_the_letter_waits_for_a_slow_reply(desk, relay):
     use_backend(SmtpMailer(relay.url, timeout=0.5))
     relay.delays["."] = partial(Event().wait, 1)
     desk.send([TO])
-    enqueue_mail(template="test", context={}, at=now().at)
+    enqueue_mail(template="test", context={}, at=system_now().at)
     desk.work()
     assert desk.states() == ["dispatched"]
     assert "did not confirm the email" in desk.read("/messages")
@@ -363,7 +360,7 @@ def test_other_email_is_sent_while_the_letter_awaits_its_reply(desk, relay, foll
         use_backend(Backend(OSError("down")))
         desk.work()
     use_backend(SmtpMailer(relay.url))
-    relay.delays["."], at = hold_reply, now(minutes=1).at
+    relay.delays["."], at = hold_reply, system_now(minutes=1).at
     jobs.create_worker(Lane.mail).run_once(at)
     assert relay.recipients == []
     with ThreadPoolExecutor() as pool:
@@ -412,18 +409,18 @@ def test_refusal_fails_every_copy_and_sending_again_reaches_one_address(desk):
 def test_two_workers_that_each_lease_a_copy_make_one_request(desk):
     use_backend(GraphBackend())
     desk.send()
-    leased = [db.run(lease_first_group, now())[0] for _ in range(2)]
-    assert db.run(claim_copies, now(), due=leased[0]) == []  # The other copy may be going by SMTP.
-    assert len(db.run(claim_copies, now(), due=leased[1])) == 3
-    assert db.run(claim_copies, now(), due=leased[0]) == []
-    assert not db.run(lease_first_group, now(seconds=30))
+    leased = [db.run(lease_first_group, system_now())[0] for _ in range(2)]
+    assert db.run(claim_copies, system_now(), due=leased[0]) == []  # The other copy may be going by SMTP.
+    assert len(db.run(claim_copies, system_now(), due=leased[1])) == 3
+    assert db.run(claim_copies, system_now(), due=leased[0]) == []
+    assert not db.run(lease_first_group, system_now(seconds=30))
 
 
 @pytest.mark.both_databases
 def test_concurrent_workers_send_the_letter_once(desk):
     backend = use_backend(GraphBackend())
     desk.send()
-    assert sum(together(*[partial(deliver_due, now().at)] * 3)) <= 1
+    assert sum(run_concurrently(*[partial(deliver_due, system_now().at)] * 3)) <= 1
     desk.work(seconds=30)
     assert list_requests(backend) == [(ALL, None)]
     assert desk.states() == ["dispatched"] * 3

@@ -4,7 +4,7 @@ import email
 import io
 import re
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from email import policy
 from functools import partial
 
@@ -19,7 +19,6 @@ from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
 from portal.campaigns.letter_options import LetterOptions
 from portal.campaigns.models import Campaign
-from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, NotFound, ValidationError
 from portal.core.ids import new_id
@@ -40,22 +39,18 @@ from portal.notifications.failures.warning import get_mail_warning
 from portal.notifications.models import Message
 from portal.ops.backup.file_refs import list_referenced_digests
 from portal.signoffs.answers.service import withdraw_signoff
+from tests.support.actors import system_now
 from tests.support.app import client_of, create_test_app
 from tests.support.correspondence.issued_letter import IssuedLetterFixture, issue_or_restore
 from tests.support.html_checks import page, text_of
 from tests.support.letters.finished_pdf import read_pages
 from tests.support.notifications.bounce_reports import make_report
-from tests.support.notifications.queue import list_message_rows
 from tests.support.notifications.relay import Relay
+from tests.support.queued_mail import list_message_rows
 from tests.support.races import run_in_race
 
 TO, CC = "legal@recipient.example", "counsel@firm.example"
 PRESS, GONE = "desk@courier.example", "gone@recipient.example"
-
-
-def now():
-    """Return the system actor at the current time."""
-    return system_actor(datetime.now(UTC))
 
 
 @dataclass
@@ -78,10 +73,10 @@ class Office:
 
     def discard_other_mail(self):
         others = sa.delete(Message).where(Message.template != outbox.COVER_NOTE)
-        db.run(lambda session, _actor: session.execute(others), now())
+        db.run(lambda session, _actor: session.execute(others), system_now())
 
     def send(self, *to, cc=(), installation=None, edition=None, **arguments):
-        actor = replace(self.staff, at=now().at)
+        actor = replace(self.staff, at=system_now().at)
         message = LetterEmail(to=to or [TO], cc=cc, edition=edition and EditionKind(edition))
         return self.issued.run(
             letter_email.send_letter,
@@ -93,7 +88,7 @@ class Office:
 
     def work(self):
         """Deliver due email and record the outcomes until none remain, as the worker does."""
-        while deliver_due(now().at) + db.run(email_outcomes.record_outcomes, now()):
+        while deliver_due(system_now().at) + db.run(email_outcomes.record_outcomes, system_now()):
             pass
 
     def received(self, address=TO):
@@ -101,7 +96,9 @@ class Office:
         return [email.message_from_bytes(content, policy=policy.default) for content in contents]
 
     def correspondence(self, actor=None, **arguments):
-        return self.issued.run(service.get_issue_correspondence, actor, today=now().at.date(), **arguments)
+        return self.issued.run(
+            service.get_issue_correspondence, actor, today=system_now().at.date(), **arguments
+        )
 
     def states(self):
         return [delivery.state for delivery in self.correspondence().deliveries]
@@ -244,7 +241,9 @@ def test_recipient_and_copy_get_their_own_emails_once_and_bounce_is_reported(off
         assert body.split() == f"{note} {'-' * 30} {signature}".split()
     assert office.correspondence().is_delivered
 
-    bounces.process_bounces(now(), make_report(office.received()[0]["Message-ID"], "clerk@group.example"))
+    bounces.process_bounces(
+        system_now(), make_report(office.received()[0]["Message-ID"], "clerk@group.example")
+    )
     office.work()
     assert office.states() == ["dispatched", "dispatched"]
     assert "forwards to: clerk@group.example" in office.read(office.status)
@@ -253,7 +252,7 @@ def test_recipient_and_copy_get_their_own_emails_once_and_bounce_is_reported(off
 
     report = make_report(office.received()[0]["Message-ID"], TO)
     for _ in range(2):
-        bounces.process_bounces(now(), report)
+        bounces.process_bounces(system_now(), report)
         office.work()
     assert office.states() == ["failed", "dispatched"]
     assert office.correspondence().needs_sending
@@ -294,7 +293,7 @@ def test_rejected_cc_fails_alone_is_hidden_from_members_and_cannot_be_resent_fro
         db.read(service.get_delivery, signer, delivery_id=copy.id)
 
     (logged,), _ = db.read(outbox.list_messages, office.staff, state="failed")
-    assert (logged.repeatable, db.read(get_mail_warning, now()).failed) == (False, 0)
+    assert (logged.repeatable, db.read(get_mail_warning, system_now()).failed) == (False, 0)
     with pytest.raises(Conflict, match="Correspondence tab"):
         db.run(outbox.resend_message, office.staff, message_id=logged.id)
 
@@ -356,7 +355,7 @@ def test_later_letter_starts_with_the_corrected_first_delivery_unless_it_is_read
     def store(**changes):
         stored = db.fetch(campaigns.load_campaign, office.letter.campaign_id).addressee
         update = sa.update(Campaign).values(addressee={**stored, **changes})
-        db.run(lambda session, _actor: session.execute(update), now())
+        db.run(lambda session, _actor: session.execute(update), system_now())
 
     mistyped, corrected = "baord@recipient.example", "board@recipient.example"
     store(email=mistyped)
@@ -596,9 +595,11 @@ def test_further_email_asks_for_a_reply_and_leaves_the_first_delivery(office):
         office.read(f"{case}/correspondence").count(f"Further email about {office.letter.reference} sent")
         == 2
     )
-    reply = {"received_at": now().at, "from_text": "Counsel", "summary": "No."}
+    reply = {"received_at": system_now().at, "from_text": "Counsel", "summary": "No."}
     assessed = {one.demand.number: Assessment.refused for one in after.demands}
-    office.issued.run(service.record_response, replace(office.staff, at=now().at), assessed=assessed, **reply)
+    office.issued.run(
+        service.record_response, replace(office.staff, at=system_now().at), assessed=assessed, **reply
+    )
     assert "your reply" not in office.open_form(again)["note"]
 
 
@@ -684,7 +685,7 @@ def test_delivery_stays_queued_until_accepted_and_fails_without_its_file_or_mess
             service.dispatch_delivery, office.staff, delivery_id=delivery.id, at=office.staff.at, tracking="1"
         )
 
-    db.run(lambda session, _actor: outbox.delete_messages_to(session, [TO]), now())
+    db.run(lambda session, _actor: outbox.delete_messages_to(session, [TO]), system_now())
     mailer.configure_mailer(replace(mailer.get_mailer(), files=None))
     office.send(CC, edition="addressee")
     office.work()
@@ -730,7 +731,7 @@ def test_manual_delivery_is_recorded_in_one_form_dated_now_with_optional_slip(of
     assert office.client.post(path, data={**form, **proof}).status_code == 303
     by_hand, by_post = office.correspondence().deliveries
     assert (by_hand.channel, by_hand.state, by_hand.slip) == ("by_hand", "dispatched", None)
-    assert now().at - by_hand.dispatched_at < timedelta(minutes=3)
+    assert system_now().at - by_hand.dispatched_at < timedelta(minutes=3)
     assert (by_post.tracking, by_post.slip.name) == ("12-34", "slip.txt")
 
 
@@ -745,7 +746,7 @@ def test_api_sends_once_and_needs_send_scope_to_send_or_record_a_delivery(office
     create = partial(
         db.run,
         tokens.create_token,
-        replace(office.staff, at=now().at, proof=replace(office.staff.proof, at=now().at)),
+        replace(office.staff, at=system_now().at, proof=replace(office.staff.proof, at=system_now().at)),
         name="CRM",
         valid_for=timedelta(days=1),
     )

@@ -5,7 +5,8 @@ from datetime import timedelta
 import pytest
 
 from portal.api.openapi import build_openapi_document
-from tests.api.scenario import list_path_values, now
+from tests.api.scenario import list_path_values
+from tests.support.actors import system_now
 
 DOCUMENT = build_openapi_document()
 UPDATES = {
@@ -68,7 +69,10 @@ def build_body(name):
             "addressee_only": True,
         },
         "edit_text": {"texts": in_both_languages("# Tolls")},
-        "extend_round": {"deadline": (now().at + timedelta(days=9)).isoformat(), "reason": "Holidays."},
+        "extend_round": {
+            "deadline": (system_now().at + timedelta(days=9)).isoformat(),
+            "reason": "Holidays.",
+        },
     }[name]
 
 

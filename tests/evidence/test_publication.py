@@ -11,7 +11,6 @@ from portal.core.errors import Conflict
 from portal.evidence import service
 from portal.letters import embargo
 from portal.letters import service as letters
-from portal.letters.issuance.service import reserve_issue
 from portal.letters.supplements import withdraw_name
 from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
@@ -109,11 +108,4 @@ def test_exhibit_withheld_during_signing_is_issued_only_if_the_officer_keeps_it(
     (question,) = case.list_questions()
     (box,) = lxml.html.fromstring(case.read(case.staff)).xpath("//input[@name='keep']")
     assert (box.get("value"), box.checked, "required" in box.attrib) == (question.target, False, True)
-    assert db.run(
-        reserve_issue,
-        case.staff,
-        letter_id=case.scenario.letter_id,
-        installation=case.installation,
-        accept_empty_annex=True,
-        keep=[question.target],
-    ).reference
+    assert case.scenario.reserve(case.installation, case.staff, keep=[question.target]).reference

@@ -29,7 +29,8 @@ from portal.notifications.smtp.transport import SmtpMailer
 from tests.faults.fault_proxy import FAILURES, FaultProxy
 from tests.letters.authorities import FakeAuthorities
 from tests.lib.storage import s3
-from tests.support.notifications.queue import enqueue_mail, list_message_rows, use_backend
+from tests.support.notifications.queue import enqueue_mail, use_backend
+from tests.support.queued_mail import list_message_rows
 from tests.support.sso import mock_provider
 from tests.support.sso.world import EGRESS_POLICY, SsoWorld, count_sign_in_rows
 from tests.support.tiers import SOAK

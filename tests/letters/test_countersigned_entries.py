@@ -149,14 +149,7 @@ def test_second_officer_and_issuer_must_see_a_withdrawal(case):
     shown = case.read_manifest()
     scenario.withdraw(1)
     with pytest.raises(StaleDataError, match=r"Company 1, Inc\. is no longer included"):
-        db.run(
-            issuance.reserve_issue,
-            scenario.staff,
-            letter_id=scenario.letter_id,
-            installation=case.installation,
-            entries=shown,
-            accept_empty_annex=True,
-        )
+        scenario.reserve(case.installation, entries=shown)
 
 
 @pytest.mark.integration

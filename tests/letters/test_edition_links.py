@@ -24,13 +24,7 @@ def test_second_edition_is_offered_only_if_it_differs(site, differ):
     assert site.get(scenario.officers[0], status).count(f"{status}/draft/") == (2 if differ else 1)
 
     scenario.countersign()
-    issue = db.run(
-        issuance.reserve_issue,
-        staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    issue = scenario.reserve(installation, staff)
     issuance.seal_issue(staff, issue_id=issue.id, installation=installation)
     emails = {context["reader"]: context for _address, context in list_mail("letters/issued")}
     for reader, is_confidential in (("Officer 0", differ), ("Signatory 0", False)):

@@ -17,7 +17,8 @@ from portal.notifications.models import MessageState
 from portal.notifications.smtp.transport import SmtpMailer
 from tests.support.actors import make_actor
 from tests.support.notifications.bounce_reports import make_report, with_date
-from tests.support.notifications.queue import AT, enqueue_mail, list_message_rows, use_backend
+from tests.support.notifications.queue import AT, enqueue_mail, use_backend
+from tests.support.queued_mail import list_message_rows
 
 
 def send_message(key="k", to="aya@mizuki.example"):

@@ -20,14 +20,8 @@ from portal.notifications.mailer import PermanentMailError, TemporaryMailError
 from portal.notifications.models import MessageState
 from portal.notifications.smtp import transport
 from portal.notifications.smtp.transport import SmtpMailer
-from tests.support.notifications.queue import (
-    AT,
-    CONTEXT,
-    Backend,
-    enqueue_mail,
-    list_message_rows,
-    use_backend,
-)
+from tests.support.notifications.queue import AT, CONTEXT, Backend, enqueue_mail, use_backend
+from tests.support.queued_mail import list_message_rows
 
 
 def read_inbox(folder: Path) -> list[email.message.EmailMessage]:
@@ -156,10 +150,10 @@ def test_smtp_delivers_to_ascii_and_internationalized_addresses(database, inbox,
     enqueue_mail()
     enqueue_mail("2", to="山@例え.example")
     assert deliver_due(AT) == 2
-    recipients, content = smtp.messages[0]
+    recipients, content = smtp.envelopes[0].rcpt_tos, smtp.envelopes[0].content
     assert recipients == ["aya@mizuki.example"]
     assert b"Message-ID: <" in content
-    assert smtp.messages[1][0] == ["山@例え.example"]
+    assert smtp.envelopes[1].rcpt_tos == ["山@例え.example"]
 
 
 @pytest.mark.parametrize(("reply", "state"), [("550 no such user", "failed"), ("450 try later", "queued")])
@@ -180,7 +174,7 @@ def test_accepted_email_is_not_resent_after_slow_reply_or_failed_quit(database, 
     use_backend(SmtpMailer(smtp.url))
     enqueue_mail()
     assert [deliver_due(AT), deliver_due(AT + timedelta(hours=1))] == [1, 0]
-    assert len(smtp.messages) == 1
+    assert len(smtp.envelopes) == 1
 
 
 def test_smtp_password_is_not_sent_without_starttls(database, inbox, smtp):
@@ -188,7 +182,7 @@ def test_smtp_password_is_not_sent_without_starttls(database, inbox, smtp):
     enqueue_mail()
     assert deliver_due(AT) == 0
     assert "STARTTLS" in list_message_rows()[0].last_error
-    assert smtp.messages == []
+    assert smtp.envelopes == []
 
 
 @pytest.mark.asvs("12.3.1")
@@ -203,9 +197,9 @@ def test_email_is_sent_without_starttls_only_to_loopback(database, inbox, smtp, 
     deliver_due(AT)
     (row,) = list_message_rows()
     if is_local:
-        assert (row.state, len(smtp.messages)) == (MessageState.sent, 1)
+        assert (row.state, len(smtp.envelopes)) == (MessageState.sent, 1)
     else:
-        assert (row.state, smtp.messages) == (MessageState.queued, [])
+        assert (row.state, smtp.envelopes) == (MessageState.queued, [])
         assert "STARTTLS" in row.last_error
 
 

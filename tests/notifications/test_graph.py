@@ -35,7 +35,7 @@ from tests.support.app import create_test_app
 from tests.support.databases import stamp_revision
 from tests.support.factories import ASSOCIATION, add_staff
 from tests.support.microsoft import use_microsoft
-from tests.support.notifications.queue import list_message_rows
+from tests.support.queued_mail import list_message_rows
 
 CALLBACK = "https://portal.example/callback"
 VERIFIER = "v" * 50

@@ -25,10 +25,10 @@ from tests.support.notifications.queue import (
     add_many,
     after,
     enqueue_mail,
-    list_message_rows,
     use_backend,
 )
 from tests.support.notifications.relay import HANG_UP
+from tests.support.queued_mail import list_message_rows
 
 pytestmark = pytest.mark.both_databases
 

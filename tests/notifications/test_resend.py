@@ -19,7 +19,8 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.links import open_link
 from portal.wiring.mail import is_email_relevant, reissue_email
 from tests.support.actors import anonymous_actor, make_actor
-from tests.support.notifications.queue import enqueue_mail, fail, list_message_rows
+from tests.support.notifications.queue import enqueue_mail, fail
+from tests.support.queued_mail import list_message_rows
 from tests.support.rows import execute
 from tests.support.signoffs.requests import dismiss_requests, get_code, latest_token, manage, send_request
 

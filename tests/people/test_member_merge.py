@@ -609,11 +609,11 @@ def test_unauthorized_roles_cannot_preview_or_merge_members(scenario, role):
 @pytest.mark.both_databases
 def test_concurrent_vote_opening_and_merge_are_serialized(scenario):
     """Either the duplicate is on the roll and the merge is rejected, or the roll omits the duplicate."""
-    from tests.support.races import Meeting, together
+    from tests.support.races import Meeting, run_concurrently
 
     digest = preview(scenario).digest
     with Meeting(2, patience=0.3).held():
-        opened, merged = together(
+        opened, merged = run_concurrently(
             lambda: db.run(
                 open_round,
                 scenario.staff,

@@ -31,7 +31,7 @@ from tests.support.scenarios.link_signer import Signer, get_answer, read_secrets
 from tests.support.scenarios.offline_answers import add_user, confirm, record_answer
 from tests.support.signing import click
 from tests.support.signoffs.requests import EMAIL
-from tests.support.signoffs.rounds import add_colleague, rename_company, rename_signer, set_two_person_rule
+from tests.support.signoffs.rounds import add_colleague, rename_company, rename_signer
 from tests.support.worker import run_jobs
 
 OLD, NEW = "Company 0, Inc.", "Zephyr Games"
@@ -349,7 +349,7 @@ def test_two_person_rule_needs_a_colleague_to_prepare_this_name(scenario):
 
     scenario.open()
     scenario.sign(0)
-    set_two_person_rule(scenario)
+    configure(two_people=True)
     clerk = add_colleague(scenario, Role.contributor)
     rename_company(scenario, 0, "Zephir Games")
     prepare(clerk, "Zephir Games")
@@ -372,7 +372,7 @@ def test_colleague_sends_the_name_to_the_signer_under_the_two_person_rule(site):
     clerk, path = add_colleague(scenario, Role.contributor), f"/rounds/{view.id}/name"
     rename_company(scenario, 0, NEW)
     assert site.client(clerk).get(path).status_code == 403
-    set_two_person_rule(scenario)
+    configure(two_people=True)
     assert "A colleague must check" in site.get(site.member(0), path)
     assert path in site.get(clerk, f"/rounds/{view.id}/sign")
     fields = hidden_fields(site.get(clerk, path))

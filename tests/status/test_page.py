@@ -323,13 +323,7 @@ def count_statements_by_stage(app, members):
     measure()
     scenario.countersign()
     installation = app.extensions["rensho-installation"]
-    reserved = db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    reserved = scenario.reserve(installation)
     issuance.seal_issue(scenario.staff, issue_id=reserved.id, installation=installation)
     measure()
     return counts

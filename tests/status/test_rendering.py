@@ -8,7 +8,6 @@ from portal import db
 from portal.correspondence import service as correspondence
 from portal.correspondence.models import DeliveryChannel
 from portal.letters import service as letters
-from portal.letters.issuance import service as issuance
 from portal.members.invitations.signers import Invitee
 from portal.signoffs.requests.service import request_comments
 from portal.signoffs.rounds.closing import cancel_round
@@ -72,13 +71,7 @@ def test_countersigning_and_sealing_render_without_statements(app, scenario):
     assert "Ready for your countersignature" in render_status(app, scenario)
     scenario.countersign()
     assert "Countersigning is complete" in render_status(app, scenario)
-    db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=app.extensions["rensho-installation"],
-        accept_empty_annex=True,
-    )
+    scenario.reserve(app.extensions["rensho-installation"])
     assert "Sealing in progress" in render_status(app, scenario)
 
 

@@ -7,21 +7,15 @@ from typing import Any
 
 from portal import db
 from portal.core.permissions import Role
-from portal.drafting.follow_ups import create_follow_up_letter
-from portal.drafting.service import load_revision
 from portal.evidence import service as evidence
-from portal.letters import service as letters
-from portal.letters.issuance import service as issuance
-from portal.letters.issuance import snapshot
 from portal.letters.preflight.service import check_round
 from portal.letters.record.disclosure import Effect, find_disclosures
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind
 from portal.rehearsal.scenario import submit_works_file
-from portal.signoffs.rounds import freezing
-from portal.signoffs.rounds.closing import close_round
 from tests.support.actors import make_actor
 from tests.support.app import client_of
+from tests.support.issuing import preview_record
 from tests.support.scenario import CONSENTS, build_scenario, start_of_minute
 
 HIDDEN = {**CONSENTS, "naming": "unnamed", "listing": "withheld"}
@@ -52,10 +46,7 @@ class Campaign:
 
     def draft_follow_up(self, sentence):
         """Start a follow-up with the last round's text and one more sentence."""
-        scenario = self.scenario
-        text = db.fetch(load_revision, scenario.round.revision_id).document
-        letter = db.run(create_follow_up_letter, self.staff, letter_id=scenario.letter_id, text=text)
-        scenario.letter_id = letter.id
+        self.scenario.start_follow_up()
         self.add_sentence(sentence)
 
     def add_exhibit(self, title, file_name="clip.txt", **options):
@@ -81,21 +72,13 @@ class Campaign:
         self.scenario.sign(1, consents=HIDDEN)
 
     def reserve(self, **options):
-        self.scenario.round = db.run(close_round, self.staff, round_id=self.scenario.round.id)
+        self.scenario.close()
         self.scenario.countersign()
-        return db.run(
-            issuance.reserve_issue,
-            self.staff,
-            letter_id=self.scenario.letter_id,
-            installation=self.installation,
-            accept_empty_annex=True,
-            **options,
-        )
+        return self.scenario.reserve(self.installation, **options)
 
     def issue(self, **options):
-        reserved = self.reserve(**options)
-        issuance.seal_issue(self.staff, issue_id=reserved.id, installation=self.installation)
-        return db.read(letters.get_issue, self.staff, reserved.id)
+        self.scenario.close()
+        return self.scenario.issue(self.installation, **options)
 
     def list_questions(self):
         """Return the findings for the passages that the officer could keep."""
@@ -105,11 +88,7 @@ class Campaign:
         return [finding for finding in findings if finding.code == "passage"]
 
     def build_record(self):
-        def build(session, actor):
-            frozen = freezing.preview_issuance(session, actor, round_id=self.scenario.round.id)
-            return snapshot.build_reviewed_record(session, actor, frozen, self.installation)[:2]
-
-        return db.read(build, self.staff)
+        return preview_record(self.staff, self.scenario.round.id, self.installation)
 
     def project(self):
         """Return the public edition's record and schedule as they would be now, as one text."""

@@ -1,11 +1,10 @@
 """Create the association, members, people and seats through the use cases."""
 
-from dataclasses import replace
 from datetime import UTC, datetime
-from typing import Any
 
 from portal import db
-from portal.core.actor import Actor, StepUpProof, system_actor
+from portal.core.actor import Actor, system_actor
+from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.identity.mfa.demo_authenticator import enrol_demo_authenticator
 from portal.identity.people.service import create_person
@@ -14,8 +13,7 @@ from portal.members.registry.service import create_member, set_association
 from portal.members.registry.validation import member_row
 from portal.members.seats.service import add_seat
 from portal.rehearsal import scenario
-from portal.rehearsal.inputs import load_example_association
-from tests.support.actors import anonymous_actor, make_actor, system_now
+from tests.support.actors import make_actor, system_now
 from tests.support.sessions import ensure_authenticator
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
@@ -26,8 +24,6 @@ ASSOCIATION = {
     "address": {"en": ["4-1 Kumonomachi", "Tokyo"], "ja": ["東京都"]},
     "contact": "secretariat@alliance.example",
 }
-NOW = datetime.now(UTC)
-SYSTEM = system_actor(NOW)
 NON_DEMO_PASSWORD = "seven herons cross the bridge"
 
 
@@ -39,66 +35,32 @@ def make_member(
     category="music",
     **more,
 ):
-    row = member_row(
-        {
-            "slug": slug,
-            "name_en": en,
-            "name_ja": ja,
-            "name_kana": kana,
-            "category": category,
-            "country": "JP",
-            **more,
-        }
-    )
+    names = {"slug": slug, "name_en": en, "name_ja": ja, "name_kana": kana}
+    row = member_row({**names, "category": category, "country": "JP", **more})
     return db.run(create_member, system_actor(AT), row=row)
 
 
-def make_person(email="aya@mizuki.example", name="水城 彩", password=None):
-    return db.run(create_person, system_actor(AT), email=email, name=name, language="ja", password=password)
+def make_person(email="aya@mizuki.example", name="水城 彩", password=None, language="ja"):
+    details = {"email": email, "name": name, "language": language, "password": password}
+    return db.run(create_person, system_actor(AT), **details)
 
 
 def give_seat(person, member, *roles, **more):
-    return db.run(
-        add_seat,
-        system_actor(AT),
-        person_id=person.id,
-        member_id=member.id if member else None,
-        roles=roles,
-        **more,
-    )
+    member_id = member and member.id
+    return db.run(add_seat, system_actor(AT), person_id=person.id, member_id=member_id, roles=roles, **more)
 
 
-def create_association() -> None:
-    example = load_example_association()["association"]
-    db.run(
-        set_association,
-        system_actor(datetime.now(UTC)),
-        names=example["names"],
-        code=example["code"],
-        address=example["address"],
-        contact=example["contact"],
-    )
+def create_association(**options):
+    """Set up `ASSOCIATION`. *options* are further arguments of `set_association`."""
+    return db.run(set_association, system_now(), **ASSOCIATION, **options)
 
 
-def add_staff(email: str, *roles: Role, password: str | None = None) -> Actor:
-    person = make_person(email, email.partition("@")[0], password)
-    db.run(add_seat, SYSTEM, person_id=person.id, member_id=None, roles=roles)
-    return replace(SYSTEM, person_id=person.id, roles=frozenset(roles), proof=StepUpProof(None, "", NOW))
+def add_staff(email: str, *roles: Role, **person) -> Actor:
+    return add_user(*roles, email=email, name=email.partition("@")[0], **person)
 
 
-def create_user(role, name):
-    def make(session, actor):
-        return create_person(session, actor, email=f"{role}@association.example", name=name, language="en")
-
-    return make_actor(role, person_id=db.run(make, make_actor(Role.system)).id, person_name=name)
-
-
-def make_demo_account(
-    email: str, *, password: str = scenario.PASSWORD, demo_authenticator: bool = True
-) -> str:
-    person = db.run(
-        create_person, system_now(), email=email, name="試験 花子", language="ja", password=password
-    )
+def make_demo_account(email: str, *, password=scenario.PASSWORD, demo_authenticator=True) -> str:
+    person = make_person(email, "試験 花子", password)
     if demo_authenticator:
         db.run(enrol_demo_authenticator, system_now(), person_id=person.id)
     else:
@@ -108,15 +70,19 @@ def make_demo_account(
 
 def configure(**settings):
     """Update the association's settings."""
-
-    def store(session, _actor):
+    with db.transaction() as session:
         row = session.get_one(Association, 1)
         row.settings = {**row.settings, **settings}
 
-    db.run(store, anonymous_actor())
 
-
-def make_account(
-    email: str = "aya@mizuki.example", name: str = "水城 彩", password: str | None = PASSWORD
-) -> Any:
+def make_account(email="aya@mizuki.example", name="水城 彩", password=PASSWORD):
+    """Create a user who can sign in, and who reads English."""
     return db.run(create_person, system_now(), email=email, name=name, language="en", password=password)
+
+
+def add_user(*roles: Role, name="Clerk", email="", member_id=None, at=None, **person) -> Actor:
+    """Create a user with a seat at *member_id*, or else on the staff, and return their actor at *at*."""
+    person_id = make_person(email or f"{new_id()}@example.example", name, **person).id
+    actor = make_actor(*roles, person_id=person_id, person_name=name, member_id=member_id, at=at)
+    db.run(add_seat, system_actor(actor.at), person_id=person_id, member_id=member_id, roles=roles)
+    return actor

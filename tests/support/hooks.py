@@ -11,7 +11,7 @@ from portal.notifications.delivery import InboxMailer
 from portal.notifications.mailer import Mailer
 from portal.signoffs.rounds.preflight import check_planned_letter
 from portal.wiring.callbacks import install_callbacks, install_preflight
-from tests.support.installations import open_test_installation
+from tests.support.installations import SECRET, open_test_installation
 
 
 @pytest.fixture(autouse=True)
@@ -19,15 +19,7 @@ def default_mailer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     """Give every test a mailer, and undo any change that the test makes to it."""
     before = mailer._mailer  # A module-scoped portal may have set its own.
     if before is None:
-        folder = tmp_path_factory.getbasetemp() / "outbox"
-        mailer.configure_mailer(
-            mailer.Mailer(
-                backend=InboxMailer(folder),
-                sender="portal@alliance.example",
-                base_url="http://localhost:8000",
-                secret_key="s" * 40,
-            )
-        )
+        _send_email_to(tmp_path_factory.getbasetemp() / "outbox")
     yield
     mailer.configure_mailer(before)
 
@@ -59,14 +51,14 @@ def restore_preflight() -> Iterator[None]:
 
 
 @pytest.fixture
-def inbox(tmp_path: Path):
-    folder = tmp_path / "outbox"
+def inbox(tmp_path: Path) -> Path:
+    """Return the folder to which this test's email is delivered."""
+    return _send_email_to(tmp_path / "outbox")
+
+
+def _send_email_to(folder: Path) -> Path:
+    sender, url = "portal@alliance.example", "http://localhost:8000"
     mailer.configure_mailer(
-        Mailer(
-            backend=InboxMailer(folder),
-            sender="portal@alliance.example",
-            base_url="http://localhost:8000",
-            secret_key="s" * 40,
-        )
+        Mailer(backend=InboxMailer(folder), sender=sender, base_url=url, secret_key=SECRET)
     )
     return folder

@@ -6,12 +6,13 @@ import sqlalchemy as sa
 
 from portal import app, db
 from portal.evidence import service as evidence
-from portal.letters import service
 from portal.letters import service as letters
 from portal.letters.installation import Installation
 from portal.letters.issuance import service as issuance
+from portal.letters.issuance.snapshot import build_reviewed_record
 from portal.letters.models import Edition
 from portal.rehearsal.scenario import SEALING_DELAY, seal_letter
+from portal.signoffs.rounds.freezing import preview_issuance
 from tests.support.arguments import countersigning_arguments
 from tests.support.scenario import AT
 
@@ -39,17 +40,7 @@ def issued(scenario, installation, days):
     """Approve and issue the scenario's letter *days* after `AT`, and return the issue."""
     scenario.open()
     scenario.carry()
-    scenario.countersign()
-    actor = scenario.at(scenario.staff, AT + timedelta(days=days))
-    issue = db.run(
-        issuance.reserve_issue,
-        actor,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
-    issuance.seal_issue(actor, issue_id=issue.id, installation=installation)
-    return db.read(service.get_issue, actor, issue.id)
+    return scenario.issue(installation, scenario.at(scenario.staff, AT + timedelta(days=days)))
 
 
 def list_edition_digests() -> list[str]:
@@ -63,15 +54,18 @@ def carry_and_issue(scenario, installation: Installation) -> None:
         installation.files.put(str(exhibit.number).encode())  # The scenario stores only the digest.
     scenario.carry(answers_checked=True)  # After a recovery, staff must confirm this.
     scenario.countersign()
-    db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-        accept_restored=True,
-    )
+    scenario.reserve(installation, accept_restored=True)
     worker = app.make_worker(installation)
     worker._schedule = ()
     while worker.run_once(scenario.staff.at):
         pass
+
+
+def preview_record(staff, round_id, installation):
+    """Return the full record and the listed works that issuing the round would produce now."""
+
+    def build(session, actor):
+        frozen = preview_issuance(session, actor, round_id=round_id)
+        return build_reviewed_record(session, actor, frozen, installation)[:2]
+
+    return db.read(build, staff)

@@ -27,9 +27,13 @@ from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.composition.brief import brief_from_toml
+from portal.drafting.follow_ups import create_follow_up_letter
+from portal.drafting.service import load_revision
 from portal.drafting.wizard import examples
 from portal.evidence import service as evidence
 from portal.identity.people.service import create_person, get_people
+from portal.letters.issuance import service as issuance
+from portal.letters.service import get_issue
 from portal.members.invitations.signers import Invitee
 from portal.members.registry.service import create_member, set_association
 from portal.members.registry.validation import MemberRow
@@ -157,8 +161,7 @@ class SignoffScenario:
         """Sign for the members with these indexes (default: all), then close the round as carried."""
         for member in who or range(len(self.member_ids)):
             self.sign(member)
-        self.round = db.run(close_round, self.staff, round_id=self.round.id, **closing)
-        return self.round
+        return self.close(**closing)
 
     def countersign(self, officer=0):
         return db.run(
@@ -198,6 +201,28 @@ class SignoffScenario:
     def at(actor, when):
         """Return the actor at time *when*, with a fresh step-up authentication."""
         return actor if when is None else replace(actor, at=when, proof=StepUpProof(None, "", when))
+
+    def close(self, **closing):
+        self.round = db.run(close_round, self.staff, round_id=self.round.id, **closing)
+        return self.round
+
+    def reserve(self, installation, actor=None, **options):
+        """Number the countersigned letter, even if it lists no works, and return the unsealed issue."""
+        options |= {"letter_id": self.letter_id, "installation": installation, "accept_empty_annex": True}
+        return db.run(issuance.reserve_issue, actor or self.staff, **options)
+
+    def issue(self, installation, actor=None, **options):
+        """Countersign, number and seal the carried letter, and return the issue."""
+        self.countersign()
+        actor = actor or self.staff
+        reserved = self.reserve(installation, actor, **options)
+        issuance.seal_issue(actor, issue_id=reserved.id, installation=installation)
+        return db.read(get_issue, actor, reserved.id)
+
+    def start_follow_up(self):
+        """Turn to a new follow-up letter, whose working copy is the last round's text."""
+        text = db.fetch(load_revision, self.round.revision_id).document
+        self.letter_id = db.run(create_follow_up_letter, self.staff, letter_id=self.letter_id, text=text).id
 
 
 def make_answer(organisation, shown, **details):

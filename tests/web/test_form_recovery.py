@@ -16,13 +16,12 @@ from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.identity.models import SignInSession
 from portal.identity.people.service import create_person
-from portal.members.registry.service import set_association
 from portal.members.seats import service as seats_service
 from portal.members.seats.service import end_seat, list_person_seats, seat_for_session
 from portal.web.form_recovery import SavedForm, capture_form
 from tests.support import html_checks
 from tests.support.client import get_token
-from tests.support.factories import ASSOCIATION, PASSWORD, make_member
+from tests.support.factories import PASSWORD, create_association, make_member
 from tests.support.sessions import AccountBrowser, next_code
 
 EMAIL = "aya@mizuki.example"
@@ -41,7 +40,7 @@ def add_seat(person, member, *roles):
 
 @pytest.fixture
 def association_app(app):
-    run_as_system(set_association, **ASSOCIATION)
+    create_association()
     return app
 
 

@@ -17,14 +17,13 @@ from portal.identity.people.service import create_person
 from portal.letters import letterhead
 from portal.lib.storage.backend import FolderBackend, StorageUnavailableError
 from portal.lib.storage.pending_uploads import PendingUploadStore
-from portal.members.registry.service import set_association
 from portal.members.seats.service import add_seat, end_seat
 from portal.web import forms
 from portal.web.context import SecondFactorRequiredError, SignInRequiredError
 from portal.web.form_recovery import load_saved_form
 from tests.support.app import client_for
 from tests.support.client import submit
-from tests.support.factories import ASSOCIATION, PASSWORD, make_member
+from tests.support.factories import PASSWORD, create_association, make_member
 
 PATH = "/association/letterhead"
 
@@ -41,7 +40,7 @@ def add_administrator(email):
 
 @pytest.fixture
 def association_app(app, sqlite_database):
-    run_as_system(set_association, **ASSOCIATION)
+    create_association()
     return app
 
 

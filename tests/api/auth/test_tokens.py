@@ -17,15 +17,15 @@ from portal.core.permissions import MEMBER_ROLES, POLICY, STAFF_ROLES, Permissio
 from portal.identity.people import activity
 from portal.members.seats.service import add_seat, end_seat, grant_roles
 from portal.privacy import erasure
-from tests.api.scenario import create_api_client, create_user, now, operation_path, query_column, token
-from tests.support.actors import make_actor
+from tests.api.scenario import create_api_client, create_user, operation_path, query_column, token
+from tests.support.actors import make_actor, system_now
 from tests.support.app import client_of
 
 MEMBERS = "/api/v1/members"
 
 
 def authenticate(secret: str, **later: float) -> tokens.ApiCaller:
-    return db.read(tokens.resolve_caller, make_actor(at=now().at + timedelta(**later)), secret=secret)
+    return db.read(tokens.resolve_caller, make_actor(at=system_now().at + timedelta(**later)), secret=secret)
 
 
 def test_token_cannot_use_permissions_that_require_step_up(database):
@@ -67,10 +67,10 @@ def test_token_follows_seat_roles_and_is_invalid_once_seat_ends(empty_app):
     actor, entry = create_user(), {"names": {"en": "Kumo"}, "category": "games"}
     api, (seat_id,) = create_api_client(empty_app, token(actor).secret), query_column("SELECT id FROM seat")
     assert api.post(MEMBERS, json=entry).status_code == 201
-    db.run(grant_roles, now(), seat_id=seat_id, roles=[Role.auditor])
+    db.run(grant_roles, system_now(), seat_id=seat_id, roles=[Role.auditor])
     assert (api.post(MEMBERS, json=entry).status_code, api.get(MEMBERS).status_code) == (403, 200)
-    db.run(end_seat, now(), seat_id=seat_id)
-    db.run(add_seat, now(), person_id=actor.person_id, member_id=None, roles=[Role.auditor])
+    db.run(end_seat, system_now(), seat_id=seat_id)
+    db.run(add_seat, system_now(), person_id=actor.person_id, member_id=None, roles=[Role.auditor])
     assert api.get(MEMBERS).status_code == 401
 
 
@@ -90,16 +90,18 @@ def test_token_is_invalid_after_expiry_or_while_account_is_disabled(database):
 def test_account_recovery_permanently_revokes_earlier_tokens(database, kind):
     actor = create_user()
     stolen, unrelated = token(actor).secret, token().secret
-    db.run(activity.record_account_event, now(), person_id=actor.person_id, kind=activity.EventKind(kind))
-    new_secret = token(replace(actor, at=now().at)).secret
+    db.run(
+        activity.record_account_event, system_now(), person_id=actor.person_id, kind=activity.EventKind(kind)
+    )
+    new_secret = token(replace(actor, at=system_now().at)).secret
     with pytest.raises(InvalidTokenError):
         authenticate(stolen)
-    assert db.read(tokens.has_compromised_tokens, now())
-    db.run(tokens.revoke_compromised_tokens, now())
-    assert not db.read(tokens.has_compromised_tokens, now())
+    assert db.read(tokens.has_compromised_tokens, system_now())
+    db.run(tokens.revoke_compromised_tokens, system_now())
+    assert not db.read(tokens.has_compromised_tokens, system_now())
     assert db.run(
         activity.purge_account_events,
-        replace(now(), at=now().at + timedelta(days=2)),
+        replace(system_now(), at=system_now().at + timedelta(days=2)),
         retention=timedelta(days=1),
     )
     with pytest.raises(InvalidTokenError):
@@ -120,11 +122,11 @@ def test_erasure_deletes_idempotent_responses_containing_the_email(empty_app):
             .status_code
             == 201
         )
-    db.run(end_seat, now(), seat_id=seat_id)
+    db.run(end_seat, system_now(), seat_id=seat_id)
     db.run(
         erasure.erase_account,
-        now(),
-        expected_digest=db.read(erasure.preview_erasure, now(), **target).digest,
+        system_now(),
+        expected_digest=db.read(erasure.preview_erasure, system_now(), **target).digest,
         **target,
     )
     assert query_column("SELECT key FROM api_answer") == ["other"]
@@ -205,7 +207,7 @@ def test_access_token_is_scoped_expires_and_is_revoked_with_client(empty_app):
     assert (api.get(MEMBERS).status_code, api.get("/api/v1/campaigns").status_code) == (200, 403)
     with pytest.raises(InvalidTokenError):
         authenticate(response.json["access_token"], minutes=61)
-    db.run(tokens.revoke_token, now(), token_id=created.id)
+    db.run(tokens.revoke_token, system_now(), token_id=created.id)
     assert (
         api.get(MEMBERS).status_code
         == request_access_token(empty_app, created.id, created.secret).status_code

@@ -12,15 +12,8 @@ from portal.api.rest.schemas import IfMatch
 from portal.api.v1 import OPERATIONS
 from portal.core.actor import system_actor
 from portal.members.registry import service as registry
-from tests.api.scenario import (
-    brief,
-    create_api_client,
-    list_path_values,
-    now,
-    operation_path,
-    query_column,
-    token,
-)
+from tests.api.scenario import brief, create_api_client, list_path_values, operation_path, query_column, token
+from tests.support.actors import system_now
 
 MEMBERS, CAMPAIGNS = "/api/v1/members", "/api/v1/campaigns"
 MEMBER = {"names": {"en": "Kumo Lanterns"}, "category": "games"}
@@ -74,7 +67,10 @@ def test_every_edit_requires_the_current_etag(api):
         "edit_member": MEMBER,
         "edit_campaign": CAMPAIGN,
         "edit_text": {"texts": {"en": "Anew"}},
-        "extend_round": {"deadline": (now().at + timedelta(days=9)).isoformat(), "reason": "Holidays."},
+        "extend_round": {
+            "deadline": (system_now().at + timedelta(days=9)).isoformat(),
+            "reason": "Holidays.",
+        },
         "edit_exhibit": {"title": {"en": "Corrected"}},
     }
     for operation in (operation for operation in OPERATIONS.values() if operation.method in {"PUT", "PATCH"}):
@@ -167,7 +163,7 @@ def test_idempotency_key_is_bound_to_token_and_request_for_one_day(api_app, api)
     )
     assert create_api_client(api_app).post(MEMBERS, json=MEMBER, headers=key).json["id"] != first
     for hours, is_retained in ((23, True), (25, False)):
-        later = system_actor(now().at + timedelta(hours=hours))
+        later = system_actor(system_now().at + timedelta(hours=hours))
         assert db.read(idempotency.has_expired_responses, later) != is_retained
         db.run(idempotency.delete_expired_responses, later)
         assert (api.post(MEMBERS, json=MEMBER, headers=key).json["id"] == first) == is_retained
@@ -200,7 +196,7 @@ def test_opening_vote_on_outdated_revision_is_rejected(api):
     copy = api.put(f"{draft}/text", json={"texts": texts}, headers={"If-Match": "*"}).json
     api.post(f"{draft}/revisions", json={"versions": copy["versions"], "note": "Two."})
     response = api.post(
-        f"{old}/rounds", json={"rule": "1", "deadline": (now().at + timedelta(days=3)).isoformat()}
+        f"{old}/rounds", json={"rule": "1", "deadline": (system_now().at + timedelta(days=3)).isoformat()}
     )
     assert "only open a vote on the latest revision" in response.json["title"]
     assert list_path_values()["round_id"] == round_ids

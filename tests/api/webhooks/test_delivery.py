@@ -25,7 +25,8 @@ from portal.core.permissions import Role
 from portal.jobs.models import Job
 from portal.jobs.worker import Worker
 from portal.lib.http_client import EgressPolicy
-from tests.api.scenario import now, run_server
+from tests.api.scenario import run_server
+from tests.support.actors import system_now
 from tests.support.dns import fake_dns
 from tests.support.webhooks import KEY, SYSTEM, Receiver, accepts, actor_with, registered, write
 
@@ -227,7 +228,7 @@ def deliver_new_entry(receiver: Receiver, **ago: float) -> tuple[dict[str, str],
     db.run(write, SYSTEM)
     db.run(delivery.enqueue_webhooks, SYSTEM)
     delivery.make_webhook_handler(KEY, loopback=True)(
-        system_actor(now().at - timedelta(**ago)), list_job_payloads()[-1]
+        system_actor(system_now().at - timedelta(**ago)), list_job_payloads()[-1]
     )
     headers, body = receiver.calls[-1]
     return {name: value for name, value in headers.items() if name.startswith("webhook-")}, body
@@ -268,7 +269,7 @@ def test_sample_receiver_accepts_once_and_rejects_altered_or_stale_calls(
 def test_rotated_secret_also_signs_for_one_day_unless_revoked_at_once(
     database, receiver, hours, at_once, old_is_valid
 ) -> None:
-    old, actor = registered(receiver.url, "letters:"), system_actor(now().at - timedelta(hours=hours))
+    old, actor = registered(receiver.url, "letters:"), system_actor(system_now().at - timedelta(hours=hours))
     (endpoint,) = db.read(webhooks.list_endpoints, actor)
     new = db.run(
         webhooks.rotate_endpoint_secret, actor, endpoint_id=endpoint.id, secret_key=KEY, at_once=at_once

@@ -14,7 +14,8 @@ from portal.members.setup.first_run import create_setup_link
 from portal.ops.backup import handover, upload
 from portal.ops.backup.create import create_backup
 from portal.web.installation import INSTALLATION_KEY
-from tests.api.scenario import create_user, now, token
+from tests.api.scenario import create_user, token
+from tests.support.actors import system_now
 from tests.support.app import create_test_app
 from tests.support.databases import stamp_revision
 from tests.support.installations import open_test_installation
@@ -34,9 +35,9 @@ class RecoverFromBackup:
         self.credentials = {made.secret: made.kind for made in (token(user), client, calendar)}
         self.credentials["access"] = TokenKind.bearer
         for secret, kind in self.credentials.items():
-            assert db.read(tokens.resolve_caller, now(), secret=secret, kind=kind)
+            assert db.read(tokens.resolve_caller, system_now(), secret=secret, kind=kind)
         self.backup = folder / "night.rensho"
-        create_backup(self.backup, now(), installation=open_test_installation(folder / "old"))
+        create_backup(self.backup, system_now(), installation=open_test_installation(folder / "old"))
 
         empty = shutil.copyfile(request.getfixturevalue("sqlite_template"), folder / "new.db")
         database = db.Database(f"sqlite:///{empty}")
@@ -48,7 +49,7 @@ class RecoverFromBackup:
         request.getfixturevalue("monkeypatch").setattr(db, "run_migrations", Mock())
 
     def by_page(self):
-        path = f"/setup/{db.run(create_setup_link, now())}/restore"
+        path = f"/setup/{db.run(create_setup_link, system_now())}/restore"
         with handover.accept_uploads() as pipe:
             file = (io.BytesIO(self.backup.read_bytes()), self.backup.name)
             AccountBrowser(self.app).post(path, 303, file=file, key_password="three words and some more")
@@ -56,7 +57,7 @@ class RecoverFromBackup:
         with db.get_database().write.begin() as connection:  # As rebuilding the schema would.
             for table in ("challenge", "throttle"):
                 connection.exec_driver_sql(f"DELETE FROM {table}")
-        upload.restore_upload(self.app.extensions[INSTALLATION_KEY], now(), passphrase, Mock())
+        upload.restore_upload(self.app.extensions[INSTALLATION_KEY], system_now(), passphrase, Mock())
 
     def by_program(self):
         command = ["portal", "restore", str(self.backup)]
@@ -70,5 +71,5 @@ class RecoverFromBackup:
         assert len(db.fetch(list_recoveries)) == 1
         for secret, kind in self.credentials.items():
             with pytest.raises(tokens.InvalidTokenError):
-                db.read(tokens.resolve_caller, now(), secret=secret, kind=kind)
-        assert db.read(tokens.resolve_caller, now(), secret=token().secret)
+                db.read(tokens.resolve_caller, system_now(), secret=secret, kind=kind)
+        assert db.read(tokens.resolve_caller, system_now(), secret=token().secret)

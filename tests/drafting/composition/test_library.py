@@ -20,7 +20,7 @@ from portal.drafting.composition.clauses import (
     load_builtin_clauses,
 )
 from tests.support.actors import make_actor
-from tests.support.factories import create_user
+from tests.support.factories import add_user
 
 REASON = "Read against the official text."
 CUSTOM_CLAUSE = Clause(
@@ -41,12 +41,12 @@ CUSTOM_CLAUSE = Clause(
 
 @pytest.fixture
 def staff():
-    return create_user(Role.case_manager, "Fumi Example")
+    return add_user(Role.case_manager, name="Fumi Example", language="en")
 
 
 @pytest.fixture
 def counsel():
-    return create_user(Role.counsel, "Nori Example")
+    return add_user(Role.counsel, name="Nori Example", language="en")
 
 
 def get_current_clause(clause_id):
@@ -111,7 +111,7 @@ def test_counsel_can_release_unverified_builtin_clause(database, counsel):
 def test_only_counsel_marks_a_model_checked_clause_as_reviewed_and_can_undo_it(database, staff, counsel):
     clause = get_current_clause("us-output")
     assert clause.state is ClauseStatus.verified
-    for actor in (staff, create_user(Role.administrator, "Ada Example")):
+    for actor in (staff, add_user(Role.administrator, name="Ada Example", language="en")):
         with pytest.raises(Forbidden):
             decide(library.release_clause, actor, clause)
     decide(library.release_clause, counsel, clause)

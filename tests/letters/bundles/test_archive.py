@@ -105,13 +105,7 @@ def reserved(database, make_scenario, installation):
     scenario.open("2/3")
     scenario.carry(0, 1)
     scenario.countersign()
-    issue = db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    issue = scenario.reserve(installation)
     return scenario, issue
 
 
@@ -224,14 +218,7 @@ def test_bundle_exhibits_ignore_changes_made_after_the_round_opened(database, ma
     db.run(evidence.edit_exhibit, scenario.staff, exhibit_id=exhibits[0].id, addressee_only=False)
     scenario.carry(0, 1)
     scenario.countersign()
-    issue = db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-        keep=[get_exhibit_target(exhibits[1].number)],
-    )
+    issue = scenario.reserve(installation, keep=[get_exhibit_target(exhibits[1].number)])
     app.make_worker(installation).drain(scenario.staff.at)
 
     def list_files(actor):

@@ -54,13 +54,7 @@ def archived(scenario, authorities, tmp_path):
     scenario.open("2/3")
     scenario.carry(0, 1)
     scenario.countersign()
-    issue = db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    issue = scenario.reserve(installation)
     issuance.seal_issue(scenario.staff, issue_id=issue.id, installation=installation)
     later = replace(scenario.staff, at=scenario.staff.at + archive.ARCHIVE_DELAY)
     archive.archive_issue(later, issue_id=issue.id, number=1, installation=installation)
@@ -193,13 +187,7 @@ def test_letter_page_and_bundle_offer_the_archival_copy(site):
     scenario.open("2/3", deadline=scenario.staff.at + timedelta(days=20))
     scenario.carry(0, 1)
     scenario.countersign()
-    issue = db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    issue = scenario.reserve(installation)
     issuance.seal_issue(scenario.staff, issue_id=issue.id, installation=installation)
     page = f"/issues/{issue.id}"
     assert "Archival copy" not in site.get(scenario.staff, page)

@@ -23,7 +23,7 @@ from portal.tasks import service as tasks
 from tests.support.app import client_of, create_test_app
 from tests.support.client import submit
 from tests.support.installations import open_test_installation
-from tests.support.races import Meeting, together
+from tests.support.races import Meeting, run_concurrently
 from tests.support.scenario_snapshots import run_or_restore
 
 pytestmark = pytest.mark.scenario(officers=1)
@@ -47,13 +47,7 @@ def reserve(scenario, installation):
     scenario.open("2/3")
     scenario.carry(0, 1)
     scenario.countersign()
-    return db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    return scenario.reserve(installation)
 
 
 def cancel(scenario, issue, actor=None, reason=REASON):
@@ -92,13 +86,7 @@ def test_a_cancelled_letter_is_issued_under_a_new_number_after_a_new_vote(
         (JobState.done, None)
     ]
     with pytest.raises(Conflict, match="has not been approved"):
-        db.run(
-            issuance.reserve_issue,
-            scenario.staff,
-            letter_id=scenario.letter_id,
-            installation=installation,
-            accept_empty_annex=True,
-        )
+        scenario.reserve(installation)
 
     second = reserve(scenario, installation)
     issuance.seal_issue(scenario.staff, issue_id=second.id, installation=installation)
@@ -159,7 +147,7 @@ def test_letter_cancelled_during_sealing_is_not_registered(scenario, issue, inst
 def test_either_cancelling_or_registering_wins_a_race(scenario, issue, monkeypatch):
     monkeypatch.setattr(issuance, "notify_issued", lambda *_args: None)
     with Meeting(2, patience=0.3).held():
-        together(
+        run_concurrently(
             lambda: cancel(scenario, issue),
             lambda: db.run(issuance._register_editions, scenario.staff, issue_id=issue.id, sealed=[]),
         )

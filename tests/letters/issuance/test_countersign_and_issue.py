@@ -72,13 +72,7 @@ def test_countersign_and_issue_needs_an_officer_step_up_and_a_new_signature(scen
     scenario.countersign()
     assert sign_and_issue(scenario, installation) is None
     with pytest.raises(Forbidden):
-        db.run(
-            issuance.reserve_issue,
-            scenario.officers[0],
-            letter_id=scenario.letter_id,
-            installation=installation,
-            accept_empty_annex=True,
-        )
+        scenario.reserve(installation, scenario.officers[0])
 
 
 @pytest.mark.variation

@@ -73,13 +73,7 @@ def issue(url, installation, scenario):
     """Reserve and seal the letter, then sign a checkpoint."""
     database = db.Database(url)
     db.set_database(database)
-    db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    scenario.reserve(installation)
     while sealing_worker(installation).run_once(scenario.staff.at):
         pass
     db.run(log.sign_checkpoint, scenario.staff, key=installation.log_key)
@@ -95,13 +89,7 @@ def restart_and_check(url, installation, scenario):
         log_problems = db.read(
             lambda session, _actor: integrity.verify_log(session, installation.log_key), system_actor(at)
         ).problems
-        db.run(
-            issuance.reserve_issue,
-            scenario.staff,
-            letter_id=scenario.letter_id,
-            installation=installation,
-            accept_empty_annex=True,
-        )
+        scenario.reserve(installation)
         while sealing_worker(installation).run_once(at):
             pass
         db.run(log.sign_checkpoint, system_actor(at), key=installation.log_key)

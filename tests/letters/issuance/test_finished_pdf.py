@@ -56,13 +56,7 @@ def test_late_signer_approves_the_whole_file_and_the_supplement_cites_it(site, t
         staff, round_id=scenario.round.id, edition="public", installation=installation
     ).pdf
     scenario.countersign()
-    issue = db.run(
-        issuance.reserve_issue,
-        staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    issue = scenario.reserve(installation, staff)
     issuance.seal_issue(staff, issue_id=issue.id, installation=installation)
     edition = db.read(get_issue, staff, issue_id=issue.id).editions[0]
     db.run(log.sign_checkpoint, staff, key=installation.log_key)

@@ -10,7 +10,6 @@ from portal.document.edits import make_rewording
 from portal.drafting.discussion import decisions, proposal_queries, proposals
 from portal.drafting.visibility import Audience
 from portal.letters.issuance.cancellation import cancel_issue
-from portal.letters.issuance.service import reserve_issue
 from tests.support.app import create_test_app
 from tests.support.drafting.discussion import get_latest_revision, get_passage
 from tests.support.installations import open_test_installation
@@ -34,13 +33,7 @@ def issue(site, tmp_path):
     scenario.open("2/3", deadline=scenario.staff.at + timedelta(days=20))
     scenario.carry(0, 1)
     scenario.countersign()
-    return db.run(
-        reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    return scenario.reserve(installation)
 
 
 @pytest.fixture

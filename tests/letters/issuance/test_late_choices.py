@@ -5,7 +5,7 @@ import pytest
 from portal import db
 from portal.signoffs.answers.later_naming import limit_naming
 from tests.support.disclosure import Campaign
-from tests.support.notifications.queue import list_message_rows
+from tests.support.queued_mail import list_message_rows
 from tests.support.scenario import CONSENTS
 from tests.support.scenarios.corrections import amend
 

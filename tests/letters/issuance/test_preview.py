@@ -76,13 +76,7 @@ def test_preview_matches_the_issued_letter_except_number_signature_and_watermark
     scenario.carry(0, 1)
     scenario.countersign()
     before = page_texts(render_preview(scenario, installation))
-    issue = db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    issue = scenario.reserve(installation)
     issuance.seal_issue(scenario.staff, issue_id=issue.id, installation=installation)
     with db.get_database().readers() as session:
         digest = session.scalar(sa.select(Edition.file_digest).where(Edition.edition == "addressee"))
@@ -153,13 +147,7 @@ def test_preview_is_rejected_for_ended_votes_unknown_editions_and_members(scenar
         render_preview(scenario, installation, actor=scenario.signatories[scenario.member_ids[0]])
     scenario.carry(0, 1)
     scenario.countersign()
-    db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    scenario.reserve(installation)
     with pytest.raises(Conflict, match="already has a reference number"):
         render_preview(scenario, installation)
 

@@ -25,13 +25,7 @@ def letter(database, make_scenario, tmp_path):
     scenario.carry()
     scenario.countersign()
     actor = scenario.staff
-    issue = db.run(
-        issuance.reserve_issue,
-        actor,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    issue = scenario.reserve(installation, actor)
     return SimpleNamespace(
         actor=actor, id=issue.id, arguments={"issue_id": issue.id, "installation": installation}
     )

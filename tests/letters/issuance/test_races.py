@@ -24,7 +24,7 @@ from portal.signoffs import tally
 from portal.signoffs.models import Countersignature, Round, RoundState, Signoff
 from portal.signoffs.rounds.closing import close_round
 from tests.support.installations import open_test_installation
-from tests.support.races import UNLOCKED_TIMEOUT, Meeting, together
+from tests.support.races import UNLOCKED_TIMEOUT, Meeting, run_concurrently
 from tests.support.tiers import SOAK
 
 pytestmark = [pytest.mark.variation, pytest.mark.both_databases]
@@ -110,13 +110,7 @@ def make_final_actions(scenario, installation, rng):
         return scenario.countersign()
 
     def issue():
-        return db.run(
-            issuance.reserve_issue,
-            staff,
-            letter_id=scenario.letter_id,
-            installation=installation,
-            accept_empty_annex=True,
-        )
+        return scenario.reserve(installation, staff)
 
     def seal():
         with db.get_database().sessions() as session:
@@ -141,21 +135,13 @@ def test_forty_concurrent_vote_and_issue_actions_yield_at_most_one_valid_letter(
         scenario.sign(member)
     rng = random.Random(seed)
     with Meeting(THREADS, patience=0.05).held():
-        together(*make_final_actions(scenario, installation, rng))
+        run_concurrently(*make_final_actions(scenario, installation, rng))
     # Finish the remaining steps sequentially.
     for member in range(6):
         _run_ignoring_rejection(lambda member=member: scenario.sign(member))
     _run_ignoring_rejection(lambda: db.run(close_round, scenario.staff, round_id=scenario.round.id))
     _run_ignoring_rejection(scenario.countersign)
-    _run_ignoring_rejection(
-        lambda: db.run(
-            issuance.reserve_issue,
-            scenario.staff,
-            letter_id=scenario.letter_id,
-            installation=installation,
-            accept_empty_annex=True,
-        )
-    )
+    _run_ignoring_rejection(lambda: scenario.reserve(installation))
     issues, reserved, issued, editions, has_quorum = read_issue_state(database)
     with database.sessions() as session:
         state = session.get_one(Round, scenario.round.id).state
@@ -187,20 +173,14 @@ def test_forty_concurrent_issue_requests_yield_one_letter_number_and_log_entry(
     database, carried, installation
 ):
     def issue():
-        return db.run(
-            issuance.reserve_issue,
-            carried.staff,
-            letter_id=carried.letter_id,
-            installation=installation,
-            accept_empty_annex=True,
-        )
+        return carried.reserve(installation)
 
     with Meeting(THREADS, patience=0.05).held():
-        results = together(*[issue] * THREADS)
+        results = run_concurrently(*[issue] * THREADS)
     assert len({result.id for result in results}) == 1
     assert {result.reference for result in results} == {"FCA-2026-0001"}
     with Meeting(8, patience=0.05).held():
-        together(
+        run_concurrently(
             *[lambda: issuance.seal_issue(carried.staff, issue_id=results[0].id, installation=installation)]
             * 8
         )
@@ -218,13 +198,7 @@ def withdrawal_against_issue(scenario, installation, *, patience=0.4):
 
     def issue():
         try:
-            return db.run(
-                issuance.reserve_issue,
-                scenario.staff,
-                letter_id=scenario.letter_id,
-                installation=installation,
-                accept_empty_annex=True,
-            )
+            return scenario.reserve(installation)
         finally:
             reserved.set()
 
@@ -233,7 +207,7 @@ def withdrawal_against_issue(scenario, installation, *, patience=0.4):
         return scenario.withdraw(0)
 
     with meeting.held():
-        results = together(withdraw, issue)
+        results = run_concurrently(withdraw, issue)
     return meeting, results
 
 
@@ -268,16 +242,10 @@ def race_two_issues(scenario, installation, database, *, sabotaged=False):
         connection.execute(sa.update(Round).values(frozen_at=scenario.staff.at))
 
     def issue():
-        return db.run(
-            issuance.reserve_issue,
-            scenario.staff,
-            letter_id=scenario.letter_id,
-            installation=installation,
-            accept_empty_annex=True,
-        )
+        return scenario.reserve(installation)
 
     with Meeting(2, UNLOCKED_TIMEOUT, before=LetterNumber).held() as meeting:
-        results = together(issue, issue, sabotaged=sabotaged)
+        results = run_concurrently(issue, issue, sabotaged=sabotaged)
     return meeting, results
 
 
@@ -328,13 +296,7 @@ def insert_withdrawal(scenario):
 def test_quorum_is_recounted_when_the_letter_is_reserved(carried, database, installation):
     insert_withdrawal(carried)
     with pytest.raises(PortalError, match="quorum is no longer met"):
-        db.run(
-            issuance.reserve_issue,
-            carried.staff,
-            letter_id=carried.letter_id,
-            installation=installation,
-            accept_empty_annex=True,
-        )
+        carried.reserve(installation)
     assert not read_issue_state(database)[0]
 
 
@@ -350,13 +312,7 @@ def test_without_the_recount_a_letter_would_go_out_without_its_quorum(
         return replace(real(session, round_id, at), reached=True)
 
     monkeypatch.setattr(tally, "get_verdict", always_reached)
-    db.run(
-        issuance.reserve_issue,
-        carried.staff,
-        letter_id=carried.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    carried.reserve(installation)
     monkeypatch.undo()
     issues, *_, has_quorum = read_issue_state(database)
     assert len(issues) == 1
@@ -368,20 +324,14 @@ def test_concurrent_countersign_requests_by_one_officer_sign_once(database, make
     scenario.open("2/3", officers_needed=1)
     scenario.carry(0, 1)
     with Meeting(8, patience=0.05).held():
-        together(*[scenario.countersign] * 8)
+        run_concurrently(*[scenario.countersign] * 8)
     with database.sessions() as session:
         assert session.scalar(sa.select(sa.func.count()).select_from(Countersignature)) == 1
 
 
 @pytest.mark.integration
 def test_sealing_a_sealed_letter_again_changes_nothing(carried, database, installation):
-    issue = db.run(
-        issuance.reserve_issue,
-        carried.staff,
-        letter_id=carried.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    issue = carried.reserve(installation)
     issuance.seal_issue(carried.staff, issue_id=issue.id, installation=installation)
     first = db.read(service.get_issue, carried.staff, issue.id)
     issuance.seal_issue(carried.staff, issue_id=issue.id, installation=installation)

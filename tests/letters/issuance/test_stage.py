@@ -5,7 +5,6 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.models import Stage
-from portal.letters.issuance.service import reserve_issue
 from tests.support.installations import open_test_installation
 
 pytestmark = pytest.mark.variation
@@ -17,12 +16,6 @@ def test_reserving_moves_to_the_letter_stage_and_the_move_may_be_repeated(databa
     scenario.open("2")
     scenario.carry(0, 1)
     scenario.countersign()
-    db.run(
-        reserve_issue,
-        staff,
-        letter_id=scenario.letter_id,
-        installation=open_test_installation(tmp_path),
-        accept_empty_annex=True,
-    )
+    scenario.reserve(open_test_installation(tmp_path), staff)
     assert db.read(campaigns.get_campaign, staff, scenario.campaign_id).stage is stage
     assert db.run(campaigns.move_stage, staff, campaign_id=scenario.campaign_id, stage=stage).stage is stage

@@ -7,7 +7,6 @@ import pytest
 
 from portal import db
 from portal.letters import service as letters
-from portal.letters.issuance import service as issuance
 from portal.letters.issuance import vote_summary
 from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.letters.record.editions import project_record
@@ -79,13 +78,7 @@ def test_correction_during_the_vote_appears_in_the_record_and_certificate(databa
     scenario.round = db.run(close_round, later, round_id=scenario.round.id)
     scenario.countersign()
     installation = open_test_installation(tmp_path)
-    issue = db.run(
-        issuance.reserve_issue,
-        later,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    issue = scenario.reserve(installation, later)
     record = db.read(letters.get_full_record, scenario.staff, issue.id)
     (item,) = record["counted"]["amendments"]
     assert (item["before"], item["after"]) == (amendment.before_digest, record["revision"]["digest"])
@@ -103,13 +96,7 @@ def test_vote_summary_is_in_the_record_and_certificate_but_not_the_editions(
     scenario.carry()
     scenario.countersign()
     installation = open_test_installation(tmp_path)
-    issue = db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    issue = scenario.reserve(installation)
     record = db.read(letters.get_full_record, scenario.staff, issue.id)
     summary = record["counted"]
     assert summary["approvals"][-1]["standing"] == record["quorum"]["tally"]["approved"] == 3
@@ -131,13 +118,7 @@ def test_certificate_lists_the_answer_and_signer_of_every_member_on_the_roll(
     scenario.sign(2, "abstain")
     scenario.carry(0)
     scenario.countersign()
-    issue = db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=open_test_installation(tmp_path),
-        accept_empty_annex=True,
-    )
+    issue = scenario.reserve(open_test_installation(tmp_path))
     record = db.read(letters.get_full_record, scenario.staff, issue.id)
     text, japanese = (
         strip_whitespace(extract_pdf_text(render_certificate_pdf(record, language=language), "-raw"))

@@ -14,7 +14,6 @@ import sqlalchemy as sa
 from portal import db
 from portal.config.settings import ROOT
 from portal.core.errors import PortalError
-from portal.letters.issuance import service as issuance
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.seal.signer import seal_pdf
 from portal.lib.pdf.pagination import BlockTooTallError
@@ -204,13 +203,7 @@ def test_no_number_is_reserved_for_a_letter_with_an_unprintable_officer_name(car
     carried.countersign()
     installation = open_test_installation(tmp_path / "installation")
     with pytest.raises(PortalError, match=r"U\+20000.*花子𠀀"):
-        db.run(
-            issuance.reserve_issue,
-            carried.staff,
-            letter_id=carried.letter_id,
-            installation=installation,
-            accept_empty_annex=True,
-        )
+        carried.reserve(installation)
     assert (
         db.read(
             lambda session, _actor: session.scalar(sa.text("SELECT count(*) FROM letter_number")),

@@ -3,12 +3,10 @@
 from datetime import timedelta
 
 import pytest
-import sqlalchemy as sa
 
 from portal import db
-from portal.letters import service as letters
-from portal.letters.issuance import service as issuance
 from portal.letters.preflight import service as preflight
+from tests.support.rows import update
 from tests.support.scenarios.voting_site import Site
 
 
@@ -19,8 +17,7 @@ class Portal(Site):
 
     def update(self, model, row_id, **values):
         """Store values that the entry checks reject, as an earlier release could have."""
-        statement = sa.update(model).where(model.id == row_id).values(**values)
-        db.run(lambda session, _actor: session.execute(statement), self.scenario.staff)
+        update(model, model.id == row_id, **values)
 
     def open(self, rule="2/3"):
         return self.scenario.open(rule, deadline=self.scenario.staff.at + timedelta(days=7))
@@ -37,22 +34,11 @@ class Portal(Site):
         )
 
     def reserve(self, actor=None, **options):
-        actor = actor or self.scenario.staff
-        return db.run(
-            issuance.reserve_issue,
-            actor,
-            letter_id=self.scenario.letter_id,
-            installation=self.installation,
-            accept_empty_annex=True,
-            **options,
-        )
+        return self.scenario.reserve(self.installation, actor, **options)
 
     def issue(self):
         self.carry()
-        self.scenario.countersign()
-        issue = self.reserve()
-        issuance.seal_issue(self.scenario.staff, issue_id=issue.id, installation=self.installation)
-        return db.read(letters.get_issue, self.scenario.staff, issue.id)
+        return self.scenario.issue(self.installation)
 
     def list_pages_before_the_vote(self):
         paths = (f"/drafts/{self.scenario.letter_id}/{page}" for page in ("readiness", "review"))

@@ -41,13 +41,7 @@ def issue_letter(scenario, installation, *signers, unnamed=()):
         scenario.sign(number, consents={**CONSENTS, "naming": "unnamed"})
     scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
     scenario.countersign()
-    issue = db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    issue = scenario.reserve(installation)
     issuance.seal_issue(scenario.staff, issue_id=issue.id, installation=installation)
     return issue, receipts
 

@@ -155,13 +155,7 @@ def test_letter_with_only_supporters_is_sealed_and_claims_no_quorum(app, make_sc
     scenario.support("Tide Guild")
     scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
     scenario.countersign()
-    issue = db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    issue = scenario.reserve(installation)
     issuance.seal_issue(scenario.staff, issue_id=issue.id, installation=installation)
     record = db.read(letters.get_full_record, scenario.staff, issue.id)
     assert record["signatories"]["total"] == 0

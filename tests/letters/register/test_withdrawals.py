@@ -40,13 +40,7 @@ def reserve_letter(scenario, installation):
     scenario.sign(4, "decline", reason="No.")
     scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
     scenario.countersign()
-    return db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    return scenario.reserve(installation)
 
 
 def list_withdrawals(scenario, issue):
@@ -63,13 +57,7 @@ def test_withdrawal_after_numbering_leaves_the_record_and_tally_unchanged(scenar
     assert verify_receipt(receipt.document)
     assert receipt.document["act"]["after_number"] is True
     # Issuing can be repeated, and the tally does not change.
-    again = db.run(
-        issuance.reserve_issue,
-        scenario.at(scenario.staff, LATER),
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    again = scenario.reserve(installation, scenario.at(scenario.staff, LATER))
     assert (again.id, again.reference) == (issue.id, issue.reference)
     assert db.read(service.get_full_record, scenario.staff, issue.id) == record
     assert db.read(lambda s, _a: get_tally(s, scenario.round.id, LATER), scenario.staff).approved == 4

@@ -297,13 +297,7 @@ def run_seal_job(scenario, tsa, tmp_path):
     scenario.carry(0, 1)
     scenario.countersign()
     actor = scenario.staff
-    issue = db.run(
-        issuance.reserve_issue,
-        actor,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    issue = scenario.reserve(installation, actor)
     worker = app.make_worker(installation)
 
     def run(seconds):

@@ -33,23 +33,11 @@ def test_expired_seal_certificate_blocks_reserving_and_sealing(scenario, tmp_pat
     scenario.carry(0, 1)
     scenario.countersign()
     with pytest.raises(Conflict, match="expired on"):
-        db.run(
-            issuance.reserve_issue,
-            scenario.staff,
-            letter_id=scenario.letter_id,
-            installation=installation,
-            accept_empty_annex=True,
-        )
+        scenario.reserve(installation)
     with db.get_database().readers() as session:
         assert session.scalars(sa.select(LetterNumber)).all() == []
     unexpired = open_test_installation(tmp_path / "good")
-    issue = db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=unexpired,
-        accept_empty_annex=True,
-    )
+    issue = scenario.reserve(unexpired)
     with pytest.raises(SealKeyError, match="expired on"):  # the job reports this and is retried
         issuance.seal_issue(scenario.staff, issue_id=issue.id, installation=installation)
 
@@ -59,13 +47,7 @@ def test_letter_records_the_seal_key_renewed_after_reservation(scenario, tmp_pat
     scenario.open("2/3")
     scenario.carry(0, 1)
     scenario.countersign()
-    view = db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=open_test_installation(tmp_path / "old"),
-        accept_empty_annex=True,
-    )
+    view = scenario.reserve(open_test_installation(tmp_path / "old"))
     installation = make_installation(tmp_path, None)
     issuance.seal_issue(scenario.staff, issue_id=view.id, installation=installation)
     (first, _second) = db.read(

@@ -118,13 +118,7 @@ def issue_with_authorities(scenario, tmp_path):
         scenario.open("2/3")
         scenario.carry(0, 1)
         scenario.countersign()
-        view = db.run(
-            issuance.reserve_issue,
-            scenario.staff,
-            letter_id=scenario.letter_id,
-            installation=installation,
-            accept_empty_annex=True,
-        )
+        view = scenario.reserve(installation)
         issuance.seal_issue(scenario.staff, issue_id=view.id, installation=installation)
         with db.get_database().readers() as session:
             rows = session.scalars(sa.select(Edition)).all()

@@ -27,13 +27,7 @@ def test_letter_verifies_if_the_log_key_is_rotated_between_reserving_and_sealing
     scenario.open("2/3")
     scenario.carry(0, 1)
     scenario.countersign()
-    issue = db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=old_installation,
-        accept_empty_annex=True,
-    )
+    issue = scenario.reserve(old_installation)
     seed = old_installation.settings.keys_dir / "log.seed"
     rotate_log_key(seed, old_installation.log_key.origin)
     seed.with_name(PREVIOUS_SEED_FILE).unlink()
@@ -55,13 +49,7 @@ def test_old_letter_verifies_online_and_offline_after_key_rotation(scenario, tmp
     scenario.open("2/3")
     scenario.carry(0, 1)
     scenario.countersign()
-    reservation = db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=old,
-        accept_empty_annex=True,
-    )
+    reservation = scenario.reserve(old)
     issuance.seal_issue(scenario.staff, issue_id=reservation.id, installation=old)
     db.run(log.sign_checkpoint, scenario.staff, key=old.log_key)
 

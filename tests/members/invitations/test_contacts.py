@@ -27,12 +27,19 @@ from portal.members.invitations.service import revoke_invitation
 from portal.members.models import Invitation, Member
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.signers import appoint_signer
-from portal.members.registry.service import create_member, edit_member, load_member, set_association
+from portal.members.registry.service import create_member, edit_member, load_member
 from portal.members.registry.validation import MemberRow
 from portal.notifications.models import Message
 from portal.privacy import erasure
 from tests.support.actors import make_actor
-from tests.support.factories import ASSOCIATION, AT, PASSWORD, give_seat, make_member, make_person
+from tests.support.factories import (
+    AT,
+    PASSWORD,
+    create_association,
+    give_seat,
+    make_member,
+    make_person,
+)
 from tests.support.members.invitations import (
     accept,
     anonymous,
@@ -49,7 +56,7 @@ NEW_NAME = {"name_en": "Mizuki Music Inc."}
 
 
 def set_assurance(level):
-    db.run(set_association, SYSTEM, **ASSOCIATION, choices={"assurance": level})
+    create_association(choices={"assurance": level})
 
 
 @pytest.fixture

@@ -12,11 +12,17 @@ from portal.identity.sessions import load_session
 from portal.members.invitations.answers import accept_invitation
 from portal.members.invitations.handover import get_pending_successor
 from portal.members.invitations.service import list_invitations
-from portal.members.registry.service import set_association
 from portal.members.seats.safeguards import is_last_manager
 from portal.members.seats.service import end_seat, grant_roles, list_active_seats, load_seat
 from tests.support.actors import make_actor
-from tests.support.factories import ASSOCIATION, AT, PASSWORD, give_seat, make_member, make_person
+from tests.support.factories import (
+    AT,
+    PASSWORD,
+    create_association,
+    give_seat,
+    make_member,
+    make_person,
+)
 from tests.support.members.authority import World, actor_for, make_verified_claim
 from tests.support.members.invitations import hand_over, newest_token
 from tests.support.sessions import start_test_session
@@ -24,7 +30,7 @@ from tests.support.sessions import start_test_session
 
 @pytest.fixture
 def world(database, inbox):
-    db.run(set_association, system_actor(AT), **ASSOCIATION)
+    create_association()
     return World()
 
 

@@ -5,20 +5,18 @@ from dataclasses import replace
 import pytest
 
 from portal import db
-from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, ValidationError
 from portal.core.permissions import Role
 from portal.members.invitations.answers import accept_invitation
-from portal.members.registry.service import set_association
 from portal.members.seats.service import end_seat, list_active_seats, load_seat
 from tests.support.actors import make_actor
-from tests.support.factories import ASSOCIATION, AT, PASSWORD, give_seat, make_person
+from tests.support.factories import AT, PASSWORD, create_association, give_seat, make_person
 from tests.support.members.invitations import hand_over, invite, read_invitation_tokens, staff
 from tests.support.sessions import client_for
 
 
 def set_assurance(level):
-    db.run(set_association, system_actor(AT), **ASSOCIATION, choices={"assurance": level})
+    create_association(choices={"assurance": level})
 
 
 @pytest.fixture

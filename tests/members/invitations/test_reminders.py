@@ -37,11 +37,10 @@ from portal.members.invitations.service import (
     resend_invitation,
     revoke_invitation,
 )
-from portal.members.registry.service import set_association
 from portal.members.seats.service import load_seat
 from portal.notifications.delivery import deliver_due
 from tests.support.actors import make_actor
-from tests.support.factories import AT, give_seat, make_member, make_person
+from tests.support.factories import AT, create_association, give_seat, make_member, make_person
 from tests.support.members.invitations import (
     accept,
     anonymous,
@@ -155,9 +154,8 @@ def staff_at(at):
 
 
 def test_invitation_reminder_days_are_configurable_and_validated(mizuki, inbox):
-    from tests.support.factories import ASSOCIATION
 
-    db.run(set_association, system_actor(AT), **ASSOCIATION, choices={"invitation_reminders": []})
+    create_association(choices={"invitation_reminders": []})
     invite(mizuki)
     deliver_due(AT)
     assert remind_at(AT + 11 * DAY) == 0

@@ -9,12 +9,18 @@ from portal.core.permissions import Role
 from portal.identity.people.service import edit_account
 from portal.members.invitations.answers import accept_invitation
 from portal.members.invitations.service import invite_person, resend_invitation, revoke_invitation
-from portal.members.registry.service import set_association
 from portal.members.seats import service as seats_service
 from portal.members.seats.authority import list_pending_claims
 from portal.members.seats.service import end_seat, grant_roles, list_active_seats, seat_for_session
 from tests.support.actors import make_actor
-from tests.support.factories import ASSOCIATION, AT, PASSWORD, give_seat, make_member, make_person
+from tests.support.factories import (
+    AT,
+    PASSWORD,
+    create_association,
+    give_seat,
+    make_member,
+    make_person,
+)
 from tests.support.members.authority import make_verified_claim
 from tests.support.members.invitations import read_invitation_tokens
 from tests.support.worker import run_jobs
@@ -61,7 +67,7 @@ def test_case_manager_cannot_manage_staff_seats(database, role):
 
 
 def test_case_manager_cannot_resend_or_revoke_staff_invitations(database, inbox):
-    db.run(set_association, system_actor(AT), **ASSOCIATION)
+    create_association()
     invitation = db.run(
         invite_person,
         system_actor(AT),
@@ -126,7 +132,7 @@ def test_renamed_officer_loses_role_until_name_is_restored(database):
 
 def test_signatory_accepting_under_different_name_is_unverified(database, inbox):
     """Staff verified the name in the invitation, not the name that the invitee enters."""
-    db.run(set_association, system_actor(AT), **ASSOCIATION)
+    create_association()
     member = make_member()
     staff = actor_for(make_person("s@alliance.example"), Role.case_manager)
     seats = {}

@@ -20,7 +20,7 @@ from portal.identity.models import Challenge
 from portal.identity.people.service import create_person
 from portal.members.dto import SeatView
 from portal.members.invitations.service import list_invitations
-from portal.members.registry.service import find_association, set_association
+from portal.members.registry.service import find_association
 from portal.members.seats.service import add_seat, list_seats
 from portal.members.setup.defaults import derive_reference_code
 from portal.members.setup.first_run import (
@@ -31,7 +31,7 @@ from portal.members.setup.first_run import (
     needs_setup,
 )
 from tests.support.app import create_test_app
-from tests.support.factories import ASSOCIATION, PASSWORD, make_person
+from tests.support.factories import PASSWORD, create_association, make_person
 from tests.support.sessions import AccountBrowser
 
 pytestmark = pytest.mark.both_databases
@@ -149,7 +149,7 @@ def test_setup_link_is_hashed_expires_and_comes_only_from_command_line(sqlite_da
 def test_setup_link_is_invalid_once_installation_is_in_use(sqlite_database, existing):
     token = create_link()
     if existing == "association":
-        db.run(set_association, SYSTEM, **ASSOCIATION)
+        create_association()
     else:
         db.run(add_seat, SYSTEM, person_id=make_person().id, member_id=None, roles=[Role.administrator])
     assert create_link() is None

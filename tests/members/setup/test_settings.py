@@ -14,13 +14,13 @@ from portal.core.assurance import Assurance
 from portal.core.errors import Forbidden, StepUpRequiredError
 from portal.core.permissions import Role
 from portal.members.dto import AssociationView
-from portal.members.registry.service import find_association, set_association
+from portal.members.registry.service import find_association
 from portal.members.seats.service import list_seats
 from portal.members.setup.officers import appoint_self_as_officer
 from portal.members.setup.settings import change_assurance, get_time_zone
 from portal.wiring.mail import _get_recipient_preferences
 from tests.support.app import create_test_app
-from tests.support.factories import ASSOCIATION, PASSWORD, add_staff, make_member
+from tests.support.factories import PASSWORD, add_staff, create_association, make_member
 from tests.support.sessions import AccountBrowser, restore_step_up
 
 NOW = datetime.now(UTC)
@@ -37,7 +37,7 @@ def read_digest(page: str) -> str:
 
 @pytest.fixture
 def admin(sqlite_database) -> Actor:
-    db.run(set_association, SYSTEM, **ASSOCIATION, language="en", settings={"assurance": "standard"})
+    create_association(language="en", settings={"assurance": "standard"})
     return add_staff("hana@alliance.example", Role.administrator, Role.case_manager, password=PASSWORD)
 
 
@@ -121,7 +121,7 @@ def test_self_appointment_as_officer_fails_at_strict_with_colleague_or_without_s
     ],
 )
 def test_the_environment_overrides_the_chosen_time_zone(sqlite_database, tmp_path, environment, chosen, zone):
-    db.run(set_association, SYSTEM, **ASSOCIATION, settings={"timezone": chosen})
+    create_association(settings={"timezone": chosen})
     settings = from_environment({"RENSHO_DATA": str(tmp_path), **environment})
     assert db.read(lambda session, _actor: get_time_zone(session, settings), SYSTEM) == zone
     assert _get_recipient_preferences(settings, "anyone@company.example").zone == zone

@@ -12,7 +12,6 @@ from portal.audit import log
 from portal.core.actor import system_actor
 from portal.core.errors import PortalError
 from portal.core.permissions import Role
-from portal.members.registry.service import set_association
 from portal.ops.backup import download, key_encryption
 from portal.ops.backup.archive import open_backup_archive
 from portal.ops.backup.recovery import recover_from_backup
@@ -21,7 +20,7 @@ from portal.ops.system.records import Operation, get_records
 from tests.support.app import client_of, create_test_app
 from tests.support.client import submit
 from tests.support.databases import stamp_revision
-from tests.support.factories import ASSOCIATION, PASSWORD, add_staff
+from tests.support.factories import PASSWORD, add_staff, create_association
 from tests.support.issuing import carry_and_issue
 from tests.support.sessions import AccountBrowser, restore_step_up
 
@@ -34,7 +33,7 @@ FIELDS = {"key_password": PASSPHRASE, "repeat_password": PASSPHRASE}
 @pytest.fixture
 def open_portal(sqlite_database, tmp_path):
     stamp_revision(sqlite_database)
-    db.run(set_association, SYSTEM, **ASSOCIATION, language="en", settings={"assurance": "standard"})
+    create_association(language="en", settings={"assurance": "standard"})
     add_staff("hana@alliance.example", Role.administrator, password=PASSWORD)
 
     def open_with(**settings):

@@ -4,7 +4,6 @@ import json
 import shutil
 import zipfile
 from dataclasses import replace
-from datetime import UTC, datetime
 from unittest.mock import Mock
 
 import pytest
@@ -12,20 +11,16 @@ import pytest
 from portal import db
 from portal.audit import log
 from portal.audit.log import LogInconsistentError
-from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.core.errors import PortalError
 from portal.letters.installation import open_installation
 from portal.ops.backup import create, dump, key_encryption, restore
 from portal.ops.backup.archive import InvalidBackupError, create_backup_archive, open_backup_archive
 from portal.ops.backup.restore import InconsistentBackupError
+from tests.support.actors import system_now
 from tests.support.databases import stamp_revision
 
 PASSPHRASE = "three words and some more"
-
-
-def system_now():
-    return system_actor(datetime.now(UTC))
 
 
 def append_log_entries(count: int) -> None:

@@ -1,24 +1,19 @@
 """Stored files in backups: missing ones are reported, damaged ones are repaired, and shared ones are kept."""
 
 import io
-from datetime import UTC, datetime, timedelta
 
 import pytest
 from PIL import Image
 
 from portal import db
-from portal.core.actor import system_actor
 from portal.evidence import service as evidence
 from portal.lib.storage.store import OWNER_OBJECT_NAME
 from portal.ops.backup import create, ownership, restore
 from portal.worker import make_worker
+from tests.support.actors import system_now
 from tests.support.databases import stamp_revision
 
 PASSPHRASE = "three words and some more"
-
-
-def system_now(**later: int):
-    return system_actor(datetime.now(UTC) + timedelta(**later))
 
 
 def build_png() -> bytes:

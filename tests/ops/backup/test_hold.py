@@ -35,6 +35,7 @@ from portal.ops.monitoring import checks
 from portal.ops.system.records import Operation, Record
 from portal.signoffs.rounds import closing
 from portal.worker import make_worker
+from tests.support.actors import system_now
 from tests.support.app import client_of, create_test_app
 from tests.support.client import submit
 from tests.support.correspondence.issued_letter import issue_or_restore
@@ -44,17 +45,13 @@ HELD = "must wait until an administrator"
 PUBLIC_URL = "https://portal.association.example"
 
 
-def now(**later):
-    return system_actor(datetime.now(UTC) + timedelta(**later))
-
-
 def start_after(settings, **gap):
-    write_mark(settings, now().at - timedelta(**gap))
-    restored_disk.hold_if_interrupted(settings, now())
+    write_mark(settings, system_now().at - timedelta(**gap))
+    restored_disk.hold_if_interrupted(settings, system_now())
 
 
 def run_worker(installation, **later):
-    make_worker(installation).drain(now(**later).at)
+    make_worker(installation).drain(system_now(**later).at)
 
 
 def fetch_all(sql):
@@ -74,14 +71,7 @@ def issued(database, make_scenario, installation):
 
 
 def reserve(scenario, installation):
-    return db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-        accept_restored=True,
-    )
+    return scenario.reserve(installation, accept_restored=True)
 
 
 def test_only_a_long_unclean_stop_of_a_public_portal_starts_a_hold(open_scenario, installation):
@@ -89,7 +79,7 @@ def test_only_a_long_unclean_stop_of_a_public_portal_starts_a_hold(open_scenario
     start_after(settings, minutes=14)
     start_after(replace(settings, base_url="http://localhost:8000"), days=1)
     remove_mark(settings)
-    restored_disk.hold_if_interrupted(settings, now(days=1))
+    restored_disk.hold_if_interrupted(settings, system_now(days=1))
     assert db.fetch(find_hold) is None
     start_after(settings, minutes=16)
     held = db.fetch(find_hold)
@@ -113,16 +103,16 @@ def test_hold_records_answers_but_closes_and_signs_nothing_until_denied(
         open_scenario.sign(member)
     open_scenario.withdraw(2)
     run_worker(installation, days=3)
-    assert db.run(closing.close_round_if_due, now(days=3), open_scenario.round.id).state == "open"
+    assert db.run(closing.close_round_if_due, system_now(days=3), open_scenario.round.id).state == "open"
     assert db.fetch(log.get_latest_checkpoint) is None
     assert set(fetch_all("SELECT attempts FROM message WHERE template = 'signoffs/receipt'")) == {0}
-    assert not db.read(schedule.is_backup_due, now(), settings=installation.settings)
+    assert not db.read(schedule.is_backup_due, system_now(), settings=installation.settings)
     with pytest.raises(Conflict, match=HELD):
         db.run(closing.close_round, open_scenario.staff, round_id=open_scenario.round.id)
     with pytest.raises(Conflict, match=HELD):
-        create.create_backup(tmp_path / "held.rensho", now(), installation=installation)
+        create.create_backup(tmp_path / "held.rensho", system_now(), installation=installation)
 
-    db.run(restored_disk.deny_rollback, now())
+    db.run(restored_disk.deny_rollback, system_now())
     run_worker(installation, days=3)
     assert open_scenario.now().state == "carried"
     assert set(fetch_all("SELECT state FROM message WHERE template = 'signoffs/receipt'")) == {"sent"}
@@ -147,13 +137,13 @@ def test_hold_stops_numbering_and_sealing(open_scenario, installation):
         preflight.check_round, open_scenario.staff, round_id=open_scenario.round.id, installation=installation
     )
     assert "hold" in [finding.code for finding in findings if finding.blocking]
-    db.run(restored_disk.deny_rollback, now())
+    db.run(restored_disk.deny_rollback, system_now())
     issue = reserve(open_scenario, installation)
     start_after(installation.settings, days=1)
     with pytest.raises(RetryLaterError):
-        issuance.seal_issue(now(), issue_id=issue.id, installation=installation)
+        issuance.seal_issue(system_now(), issue_id=issue.id, installation=installation)
     with pytest.raises(Conflict, match=HELD):  # A worker that was already sealing.
-        db.run(issuance._register_editions, now(), issue_id=issue.id, sealed=[])
+        db.run(issuance._register_editions, system_now(), issue_id=issue.id, sealed=[])
 
 
 def test_hold_stops_publication_and_delivery_until_denied(issued):
@@ -169,17 +159,17 @@ def test_hold_stops_publication_and_delivery_until_denied(issued):
         )
 
     def is_published():
-        return db.read(letters.get_issue, now(), issued.letter.id).state == "published"
+        return db.read(letters.get_issue, system_now(), issued.letter.id).state == "published"
 
     send("legal@recipient.example")
     db.run(
         lambda session, _actor: session.execute(
             sa.delete(Message).where(Message.template != outbox.COVER_NOTE)
         ),
-        now(),
+        system_now(),
     )
     start_after(installation.settings, days=1)
-    later = system_actor(max(now().at, issued.scenario.staff.at) + timedelta(hours=2))
+    later = system_actor(max(system_now().at, issued.scenario.staff.at) + timedelta(hours=2))
     assert not db.read(leases.has_due_message, later)
     with pytest.raises(Conflict, match=HELD):
         send("counsel@recipient.example")
@@ -199,26 +189,26 @@ def test_hold_stops_publication_and_delivery_until_denied(issued):
 
 @pytest.mark.both_databases
 def test_recovery_keeps_answers_given_during_the_hold_and_starts_a_new_series(open_scenario, installation):
-    db.run(log.sign_checkpoint, now(), key=installation.log_key)
-    assert ownership.owns_file_stores(now(), installation=installation)
+    db.run(log.sign_checkpoint, system_now(), key=installation.log_key)
+    assert ownership.owns_file_stores(system_now(), installation=installation)
     endpoint = {"url": "http://127.0.0.1:9/", "kinds": (), "secret_key": "k" * 32, "loopback": True}
     db.run(webhooks.register_endpoint, open_scenario.staff, **endpoint)
     start_after(installation.settings, days=1)
     size = db.fetch(find_hold).size
     open_scenario.sign(0)
-    db.run(webhook_delivery.enqueue_webhooks, now())
+    db.run(webhook_delivery.enqueue_webhooks, system_now())
     assert fetch_all("SELECT sent_to FROM webhook_endpoint") == [size]
-    assert backup_recovery.recover_in_place(now(), installation=installation) is None
+    assert backup_recovery.recover_in_place(system_now(), installation=installation) is None
 
-    db.run(restored_disk.confirm_rollback, now())
+    db.run(restored_disk.confirm_rollback, system_now())
     with pytest.raises(Conflict, match="already started"):
-        db.run(restored_disk.deny_rollback, now())
-    result = backup_recovery.recover_in_place(now(), installation=installation)
+        db.run(restored_disk.deny_rollback, system_now())
+    result = backup_recovery.recover_in_place(system_now(), installation=installation)
     reopened = open_installation(installation.settings)
     assert (result.restored_entries, result.former[0].size) == (size, size)
     assert len(list_mail("signoffs/recovered")) == 3
     assert db.fetch(integrity.verify_log, reopened.log_key).is_intact
-    assert ownership.owns_file_stores(now(), installation=reopened)
+    assert ownership.owns_file_stores(system_now(), installation=reopened)
     webhook_id = db.fetch(
         lambda session: webhook_delivery._build_message_id(
             session, session.scalar(sa.select(WebhookEndpoint)), size
@@ -234,8 +224,8 @@ def test_recovery_keeps_answers_given_during_the_hold_and_starts_a_new_series(op
 
 def test_letter_that_no_checkpoint_covered_keeps_a_proof_under_its_key(issued):
     start_after(issued.installation.settings, days=1)
-    db.run(restored_disk.confirm_rollback, now())
-    backup_recovery.recover_in_place(now(), installation=issued.installation)
+    db.run(restored_disk.confirm_rollback, system_now())
+    backup_recovery.recover_in_place(system_now(), installation=issued.installation)
     assert issued.installation.log_key.origin + "\n" in db.fetch(get_log_proof, issued.letter.id)
 
 
@@ -243,13 +233,13 @@ def test_letter_that_no_checkpoint_covered_keeps_a_proof_under_its_key(issued):
 @pytest.mark.parametrize("is_restored", [False, True])
 def test_backup_missed_before_the_answer_is_not_overdue(open_scenario, installation, tmp_path, is_restored):
     settings = replace(installation.settings, backup_dir=tmp_path)
-    stored = {Operation.scheduled_backup: Record(now(days=-3).at, {})}
-    assert checks.find_schedule_problem(settings, stored, now())
+    stored = {Operation.scheduled_backup: Record(system_now(days=-3).at, {})}
+    assert checks.find_schedule_problem(settings, stored, system_now())
     start_after(settings, days=3)
-    db.run(restored_disk.confirm_rollback if is_restored else restored_disk.deny_rollback, now())
-    backup_recovery.recover_in_place(now(), installation=installation)
-    assert checks.find_schedule_problem(settings, stored, now()) is None
-    assert checks.find_schedule_problem(settings, stored, now(days=1))
+    db.run(restored_disk.confirm_rollback if is_restored else restored_disk.deny_rollback, system_now())
+    backup_recovery.recover_in_place(system_now(), installation=installation)
+    assert checks.find_schedule_problem(settings, stored, system_now()) is None
+    assert checks.find_schedule_problem(settings, stored, system_now(days=1))
 
 
 class Killed(BaseException):
@@ -262,8 +252,8 @@ class Killed(BaseException):
 )
 def test_interrupted_recovery_resumes(open_scenario, installation, monkeypatch, last_step):
     open_scenario.sign(0)
-    old = db.run(log.sign_checkpoint, now(), key=installation.log_key)
-    db.run(restored_disk.confirm_rollback, now(), data_at=now(days=-1).at)
+    old = db.run(log.sign_checkpoint, system_now(), key=installation.log_key)
+    db.run(restored_disk.confirm_rollback, system_now(), data_at=system_now(days=-1).at)
     steps = count()
 
     def interrupt(function):
@@ -284,8 +274,8 @@ def test_interrupted_recovery_resumes(open_scenario, installation, monkeypatch, 
             module, _, attribute = name.rpartition(".")
             patch.setattr(name, interrupt(getattr(import_module(module), attribute)))
         with pytest.raises(Killed):
-            backup_recovery.recover_in_place(now(), installation=installation)
-    backup_recovery.recover_in_place(now(), installation=open_installation(installation.settings))
+            backup_recovery.recover_in_place(system_now(), installation=installation)
+    backup_recovery.recover_in_place(system_now(), installation=open_installation(installation.settings))
 
     key = open_installation(installation.settings).log_key
     (result,) = db.fetch(recovery.list_recoveries)
@@ -297,10 +287,12 @@ def test_interrupted_recovery_resumes(open_scenario, installation, monkeypatch, 
 def test_report_needs_step_up_and_a_past_time(open_scenario):
     administrator = replace(open_scenario.staff, roles=frozenset({Role.administrator}))
     with pytest.raises(StepUpRequiredError):
-        db.run(restored_disk.confirm_rollback, replace(administrator, proof=None), data_at=now(days=-1).at)
-    for data_at in (None, now(days=1).at):
+        db.run(
+            restored_disk.confirm_rollback, replace(administrator, proof=None), data_at=system_now(days=-1).at
+        )
+    for data_at in (None, system_now(days=1).at):
         with pytest.raises(ValidationError):
-            db.run(restored_disk.confirm_rollback, now(), data_at=data_at)
+            db.run(restored_disk.confirm_rollback, system_now(), data_at=data_at)
 
 
 @pytest.mark.parametrize("is_countersigned", [False, True])
@@ -322,7 +314,7 @@ def test_pages_promise_nothing_during_a_hold(tmp_path, database, open_scenario, 
     assert f"{button}</button>" not in held
     signoff_id = fetch_all("SELECT id FROM signoff")[0]
     assert "not ready yet" in client_of(app, open_scenario.staff).get(f"/signoffs/{signoff_id}").text
-    db.run(restored_disk.deny_rollback, now())
+    db.run(restored_disk.deny_rollback, system_now())
     assert f"{button}</button>" in client.get(status, follow_redirects=True).text
 
 
@@ -333,7 +325,7 @@ def test_administrator_is_emailed_signs_in_again_and_answers(app, make_scenario)
     earlier = client_of(app, staff)
     start_after(replace(installation.settings, base_url=PUBLIC_URL), days=1)
     assert earlier.get("/settings/restored").status_code == 303
-    alerts.send_alerts(installation, now())
+    alerts.send_alerts(installation, system_now())
     assert {context["path"] for _recipient, context in list_mail("alert")} == {"/settings/restored"}
 
     assert "may have been lost" in app.test_client().get("/verify/FCA-2026-0099").text

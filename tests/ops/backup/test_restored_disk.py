@@ -17,14 +17,13 @@ from portal import db
 from portal.audit import integrity, log, recovery
 from portal.audit.hold import find_hold, is_recovery_due
 from portal.config.environment import from_environment
-from portal.core.actor import system_actor
 from portal.letters import service as letters
 from portal.letters.installation import open_installation
-from portal.letters.issuance import service as issuance
 from portal.letters.verification import service as verification
 from portal.letters.verification.verdict import VerificationStatus
 from portal.ops.backup import restored_disk
 from portal.signoffs.rounds.closing import close_round
+from tests.support.actors import system_now
 from tests.support.cli import build_environment, restoring_globals, run_command
 from tests.support.queued_mail import list_mail
 from tests.support.server_clock import shared_clock
@@ -34,10 +33,6 @@ from tests.support.tiers import PATIENCE
 pytestmark = pytest.mark.integration
 
 PUBLIC = {"RENSHO_BASE_URL": "https://letters.association.example"}
-
-
-def now():
-    return system_actor(datetime.now(UTC))
 
 
 def wait_until(condition):
@@ -95,14 +90,7 @@ class Host:
         scenario.round = db.run(close_round, staff, round_id=scenario.round.id, answers_checked=True)
         scenario.countersign()
         installation = open_installation(self.settings)
-        issue = db.run(
-            issuance.reserve_issue,
-            staff,
-            letter_id=scenario.letter_id,
-            installation=installation,
-            accept_empty_annex=True,
-            accept_restored=True,
-        )
+        issue = scenario.reserve(installation, staff, accept_restored=True)
         wait_until(lambda: db.read(letters.get_issue, staff, issue.id).state == "sealed")
         wait_until(is_log_signed)
         edition = db.read(letters.get_issue, staff, issue.id).editions[0]
@@ -121,8 +109,8 @@ def kill(process):
 def test_restored_disk_is_noticed_and_recovered(tmp_path, make_scenario):
     with restoring_globals(), shared_clock(tmp_path / "clock") as advance:
         host = Host(tmp_path)
-        scenario = make_scenario(3, officers=1, at=now().at)
-        scenario.open("1", deadline=now().at + timedelta(hours=20))
+        scenario = make_scenario(3, officers=1, at=system_now().at)
+        scenario.open("1", deadline=system_now().at + timedelta(hours=20))
         scenario.sign(0)
         scenario.sign(1)
         origin = open_installation(host.settings).log_key.origin
@@ -142,8 +130,8 @@ def test_restored_disk_is_noticed_and_recovered(tmp_path, make_scenario):
             assert scenario.now().state == "open"  # Its deadline has passed.
             checked = verification.check_upload(host.last_pdf, installation=open_installation(host.settings))
             assert checked.verdict.finding is VerificationStatus.record_lost
-            scenario.withdraw(1, at=now().at)
-            db.run(restored_disk.confirm_rollback, now())
+            scenario.withdraw(1, at=system_now().at)
+            db.run(restored_disk.confirm_rollback, system_now())
             wait_until(lambda: host.count_starts() == 2)
             assert not db.fetch(is_recovery_due)
             assert host.issue(scenario) != lost_reference
@@ -161,10 +149,10 @@ def test_restored_disk_is_noticed_and_recovered(tmp_path, make_scenario):
 def test_start_resumes_a_recovery_that_was_killed_after_replacing_the_key(tmp_path, make_scenario):
     with restoring_globals(), shared_clock(tmp_path / "clock"):
         host = Host(tmp_path)
-        make_scenario(1, officers=1, at=now().at)
+        make_scenario(1, officers=1, at=system_now().at)
         key = open_installation(host.settings).log_key
-        db.run(log.sign_checkpoint, now(), key=key)
-        db.run(restored_disk.confirm_rollback, now(), data_at=now().at - timedelta(days=1))
+        db.run(log.sign_checkpoint, system_now(), key=key)
+        db.run(restored_disk.confirm_rollback, system_now(), data_at=system_now().at - timedelta(days=1))
         recovery.replace_log_key(key, recovery.describe_logs(key, []))
         with host.run():
             assert [one.former[0].origin for one in db.fetch(recovery.list_recoveries)] == [key.origin]
@@ -173,7 +161,7 @@ def test_start_resumes_a_recovery_that_was_killed_after_replacing_the_key(tmp_pa
 def test_command_recovers_an_installation_with_separate_workers(tmp_path, make_scenario):
     with restoring_globals():
         host = Host(tmp_path)
-        make_scenario(1, officers=1, at=now().at)
+        make_scenario(1, officers=1, at=system_now().at)
         assert run_command(host.data, "recover", **PUBLIC).returncode == 2
         assert run_command(host.data, "recover", "--to", "2020-01-02 03:04:05", **PUBLIC).returncode == 0
         (result,) = db.fetch(recovery.list_recoveries)

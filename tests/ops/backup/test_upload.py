@@ -15,7 +15,7 @@ from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.core.errors import PortalError
 from portal.letters.installation import open_installation
-from portal.members.registry.service import find_association, set_association
+from portal.members.registry.service import find_association
 from portal.members.setup.first_run import check_setup_link, create_setup_link
 from portal.ops.backup import dump, handover, key_encryption, restore, rollback, upload
 from portal.ops.backup.archive import BACKUP_FORMAT
@@ -23,7 +23,7 @@ from portal.ops.backup.create import create_backup
 from portal.web.installation import INSTALLATION_KEY
 from tests.support.app import create_test_app
 from tests.support.databases import stamp_revision
-from tests.support.factories import ASSOCIATION
+from tests.support.factories import create_association
 from tests.support.sessions import AccountBrowser
 
 SYSTEM = system_actor(datetime.now(UTC))
@@ -83,7 +83,7 @@ def read_keys(settings):
 @pytest.mark.parametrize("is_set_up", [False, True])
 def test_body_is_not_read_without_a_valid_setup_link(site, is_set_up):
     if is_set_up:
-        db.run(set_association, SYSTEM, **ASSOCIATION, language="en")
+        create_association(language="en")
     body = io.BytesIO(b'--x\r\nContent-Disposition: form-data; name="file"; filename="a"\r\n\r\na\r\n--x--')
     response = site.browser.client.post(
         site.path if is_set_up else "/setup/wrong/restore",
@@ -130,7 +130,7 @@ def test_page_names_the_command_if_another_server_runs_the_site(site):
 
 def test_restore_leaves_an_installation_that_was_set_up_meanwhile(site, pipe):
     site.send(site.build_backup(), 303)
-    db.run(set_association, SYSTEM, **ASSOCIATION, language="en")
+    create_association(language="en")
     upload.restore_upload(site.installation, SYSTEM, handover.receive_upload(pipe).passphrase, Mock())
     assert db.read(find_association, SYSTEM) is not None
     assert "already contains data" in str(rollback.read_failure(site.settings))
@@ -173,7 +173,7 @@ def test_late_failure_and_kill_are_undone_and_the_next_attempt_succeeds(
     sqlite_database, installation, create_empty_installation, tmp_path, monkeypatch, kind
 ):
     stamp_revision(sqlite_database)
-    db.run(set_association, SYSTEM, **ASSOCIATION, language="en")
+    create_association(language="en")
     encrypt = key_encryption.encrypt_key_files
     monkeypatch.setattr(  # A name in the archive must not lead out of the keys folder.
         key_encryption, "encrypt_key_files", lambda files, words: encrypt(files | {"../out": b""}, words)

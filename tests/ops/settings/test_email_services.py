@@ -12,19 +12,18 @@ from lxml import html
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import system_actor
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
-from portal.members.registry.service import set_association
 from portal.notifications import delivery, outbox
 from portal.notifications.models import Message
 from portal.ops.settings import changes, mail_check, store, views
 from portal.ops.settings.microsoft import service
 from portal.ops.settings.store import Section
 from portal.ops.system.records import get_records
+from tests.support.actors import system_now
 from tests.support.app import create_test_app
-from tests.support.factories import ASSOCIATION, PASSWORD, add_staff
+from tests.support.factories import PASSWORD, add_staff, create_association
 from tests.support.microsoft import use_microsoft
 from tests.support.notifications.relay import MailServer, running_mail_server
 from tests.support.servers import free_port
@@ -38,10 +37,6 @@ SERVER = {"host": "127.0.0.1", "sender": "office@alliance.example"}
 EXPIRED = "This sign-in has expired"
 
 
-def system(**later):
-    return system_actor(datetime.now(UTC) + timedelta(**later))
-
-
 def sign_in(app) -> AccountBrowser:
     browser = AccountBrowser(app)
     browser.sign_in(ADMIN, PASSWORD)
@@ -51,7 +46,7 @@ def sign_in(app) -> AccountBrowser:
 
 @pytest.fixture
 def staffed_app(sqlite_database, tmp_path):
-    db.run(set_association, system(), **ASSOCIATION, language="en", settings={"assurance": "standard"})
+    create_association(language="en", settings={"assurance": "standard"})
     add_staff(ADMIN, Role.administrator, Role.case_manager, password=PASSWORD)
     return create_test_app(tmp_path, trusted_proxies=1, private_servers=True)
 
@@ -79,7 +74,8 @@ def load_stored(settings):
 
 def store_values(settings, values) -> None:
     db.run(
-        lambda session, _actor: store.write_section(session, Section.mail, values, settings.secrets), system()
+        lambda session, _actor: store.write_section(session, Section.mail, values, settings.secrets),
+        system_now(),
     )
 
 
@@ -91,7 +87,7 @@ def is_done(browser) -> bool:
 
 def send_email() -> int:
     values = {"to": "aya@mizuki.example", "language": "en", "template": "test", "context": {}}
-    db.run(outbox.enqueue_message, system(), key="test:1", **values)
+    db.run(outbox.enqueue_message, system_now(), key="test:1", **values)
     return delivery.deliver_due(datetime.now(UTC))
 
 
@@ -220,8 +216,8 @@ def test_an_email_shows_that_untested_settings_work(browser, settings, is_test_e
         assert not is_done(browser)
         assert browser.post(f"{PAGE}/test", page=PAGE) if is_test_email else send_email()
     assert is_done(browser)
-    db.run(mail_check.record_evidence, system())
-    db.run(lambda session, _actor: session.execute(sa.delete(Message)), system())
+    db.run(mail_check.record_evidence, system_now())
+    db.run(lambda session, _actor: session.execute(sa.delete(Message)), system_now())
     assert is_done(browser)
 
 
@@ -230,10 +226,10 @@ def test_results_of_former_settings_do_not_count(browser):
     with running_mail_server() as smtp:
         browser.post(PAGE, **SERVER, port=smtp.port)
         assert send_email()
-    earlier = system()
+    earlier = system_now()
     browser.post(PAGE, **SERVER, port=free_port())
     db.run(mail_check.record_result, earlier, has_passed=True)
-    db.run(mail_check.record_evidence, system())
+    db.run(mail_check.record_evidence, system_now())
     assert not is_done(browser)
 
 
@@ -245,7 +241,7 @@ def test_mailbox_is_used_only_once_confirmed(staffed_app, browser, microsoft, se
     page = follow(browser, callback)
     assert microsoft.address in page
     assert not load_stored(settings)
-    visible = f"{page}{caplog.text}{db.read(get_records, system())}"
+    visible = f"{page}{caplog.text}{db.read(get_records, system_now())}"
     [request] = microsoft.token_requests
     for secret in (
         microsoft.client_secret,
@@ -256,8 +252,8 @@ def test_mailbox_is_used_only_once_confirmed(staffed_app, browser, microsoft, se
         assert secret not in visible
 
     browser.post(CONFIRM, page=PAGE, state=get_state(page))
-    assert len(db.read(log.list_log_entries, system(), kind="ops:settings:saved")) == 1
-    assert not db.read(service.is_connection_held, system())
+    assert len(db.read(log.list_log_entries, system_now(), kind="ops:settings:saved")) == 1
+    assert not db.read(service.is_connection_held, system_now())
     assert is_done(browser)
     page = browser.get(PAGE)
     assert "Bounces arrive in that mailbox" in page
@@ -283,7 +279,7 @@ def test_account_without_a_mailbox_is_not_done_until_it_works(browser, microsoft
 def test_entering_the_application_requires_a_step_up(staffed_app, browser, microsoft):
     restore_step_up(staffed_app)
     assert microsoft.tenant in enter_application(browser, microsoft, 422)
-    assert not db.read(service.is_connection_held, system())
+    assert not db.read(service.is_connection_held, system_now())
 
 
 def test_forged_replayed_and_other_sessions_callbacks_are_rejected(staffed_app, browser, microsoft):
@@ -304,7 +300,7 @@ def test_expired_sign_in_is_rejected_and_keeps_the_application(browser, microsof
     with monkeypatch.context() as patch:
         patch.setattr(service, "_LIFETIME", timedelta(0))
         enter_application(browser, microsoft)
-    state = db.read(service.find_connection, system(), settings=settings).state
+    state = db.read(service.find_connection, system_now(), settings=settings).state
     page = follow(browser, f"{PAGE}/microsoft/callback?code=x&state={state}")
     assert EXPIRED in page
     assert microsoft.client_id in page
@@ -350,8 +346,8 @@ def test_reconnecting_keeps_the_secret_only_for_the_same_application(browser, mi
 
 def test_unconfirmed_connection_is_deleted(browser, microsoft, settings):
     def expire(**later):
-        db.run(service.expire_connection, system(**later), settings=settings)
-        return db.read(service.find_connection, system(), settings=settings)
+        db.run(service.expire_connection, system_now(**later), settings=settings)
+        return db.read(service.find_connection, system_now(), settings=settings)
 
     enter_application(browser, microsoft)
     follow(browser, get_callback(browser, microsoft))

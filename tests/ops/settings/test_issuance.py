@@ -37,13 +37,7 @@ def issue_id(scenario, installation) -> str:
     scenario.open("2/3")
     scenario.carry(0, 1)
     scenario.countersign()
-    return db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    ).id
+    return scenario.reserve(installation).id
 
 
 @pytest.mark.integration

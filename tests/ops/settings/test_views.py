@@ -13,25 +13,17 @@ from portal.audit import log
 from portal.cli.keys import renew
 from portal.config.environment import from_environment
 from portal.jobs.models import Job
-from portal.members.registry.service import set_association
 from portal.notifications import delivery, mailer, outbox
 from portal.notifications.queue_status import get_queue_status
 from portal.ops.settings import store, views
 from portal.ops.settings.models import StoredSetting
 from portal.ops.settings.store import Section
 from tests.letters.authorities import FakeAuthorities
-from tests.support.factories import ASSOCIATION, PASSWORD
-from tests.support.notifications.relay import running_mail_server
+from tests.support.factories import ASSOCIATION, PASSWORD, create_association
 from tests.support.ops.seals import PASSPHRASE, make_certificate_file
 from tests.support.ops.settings_pages import ACCOUNT, ADMIN, MAIL, SECRET, SYSTEM, get_current
 from tests.support.servers import free_port
 from tests.support.sessions import AccountBrowser, restore_step_up
-
-
-@pytest.fixture
-def smtp():
-    with running_mail_server() as server:
-        yield server
 
 
 def list_rows() -> list:
@@ -346,7 +338,7 @@ def test_stored_settings_survive_a_new_secret_key(administrator):
 
 @pytest.mark.variation
 def test_existing_seal_is_kept_until_it_is_replaced(administrator):
-    db.run(set_association, SYSTEM, **ASSOCIATION, language="en", with_seal=True)
+    create_association(language="en", with_seal=True)
     assert db.fetch(lambda session: session.scalars(sa.select(Job).filter_by(kind="seal.create")).all()) == []
     assert "/settings/seal/replace" in administrator.get("/settings/seal")
 

@@ -24,7 +24,7 @@ from portal.ops.monitoring import checks
 from portal.ops.monitoring.checks import Level
 from portal.ops.settings import store
 from portal.ops.system import service
-from tests.support.actors import make_actor
+from tests.support.actors import make_actor, system_now
 from tests.support.app import create_test_app
 from tests.support.client import submit
 from tests.support.databases import stamp_revision
@@ -59,10 +59,6 @@ def client(configured_app):
     person = db.run(create_person, system_now(), email="admin@association.example", name="Aya", language="en")
     seat = db.run(add_seat, system_now(), person_id=person.id, member_id=None, roles=[Role.administrator])
     return client_for(configured_app, person.id, seat.id)
-
-
-def system_now():
-    return system_actor(datetime.now(UTC))
 
 
 def run_command(app, *arguments):

@@ -12,8 +12,9 @@ from portal.signoffs.answers.answer import Answer
 from portal.signoffs.answers.preparation import get_latest_prepared_answer, prepare_answer
 from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.tally import current_signoffs
+from tests.support.factories import configure
 from tests.support.scenario import CONSENTS
-from tests.support.signoffs.rounds import add_colleague, set_two_person_rule
+from tests.support.signoffs.rounds import add_colleague
 
 
 @pytest.fixture
@@ -78,7 +79,7 @@ def test_signatory_may_sign_own_prepared_answer_without_two_person_rule(voting):
 
 
 def test_two_person_rule_requires_unchanged_answer_prepared_by_colleague(voting):
-    set_two_person_rule(voting)
+    configure(two_people=True)
     with pytest.raises(Conflict, match="A colleague must prepare"):
         voting.sign(0)
     signatory = voting.signatories[voting.member_ids[0]]
@@ -97,17 +98,17 @@ def test_two_person_rule_requires_unchanged_answer_prepared_by_colleague(voting)
 
 
 def test_two_person_rule_treats_accounts_with_same_name_as_one_person(voting):
-    set_two_person_rule(voting)
+    configure(two_people=True)
     signatory = voting.signatories[voting.member_ids[0]]
     prepare(voting, add_colleague(voting, Role.contributor, name=f" {signatory.person_name.upper()}"))
     with pytest.raises(Conflict, match="an answer that you prepared"):
         voting.sign(0)
-    set_two_person_rule(voting, enabled=False)
+    configure(two_people=False)
     assert voting.sign(0).document["act"]["prepared"] is None
 
 
 def test_prepared_answer_cannot_be_signed_after_works_list_changes(voting):
-    set_two_person_rule(voting)
+    configure(two_people=True)
     clerk = add_colleague(voting, Role.manager)
     prepare(voting, clerk)
     from tests.support.scenario import make_submission
@@ -121,7 +122,7 @@ def test_prepared_answer_cannot_be_signed_after_works_list_changes(voting):
 
 def test_signatorys_own_preparation_supersedes_colleagues(voting):
     """Otherwise a signatory could change the answer and sign it as prepared by the colleague."""
-    set_two_person_rule(voting)
+    configure(two_people=True)
     prepare(voting, add_colleague(voting, Role.contributor))
     prepare(voting, voting.signatories[voting.member_ids[0]], consents={**CONSENTS, "naming": "unnamed"})
     with pytest.raises(Conflict):

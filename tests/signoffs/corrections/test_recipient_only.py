@@ -143,13 +143,7 @@ class Letter:
         """Return the recipient's edition: its addressee, and its record and schedule as text."""
         self.scenario.countersign()
         actor = self.tick()
-        issue = db.run(
-            issuance.reserve_issue,
-            actor,
-            letter_id=self.scenario.letter_id,
-            installation=installation,
-            accept_empty_annex=True,
-        )
+        issue = self.scenario.reserve(installation, actor)
         issuance.seal_issue(actor, issue_id=issue.id, installation=installation)
         editions = db.read(letters.get_issue, actor, issue.id).editions
         edition = next(one for one in editions if one.edition == "addressee")

@@ -205,7 +205,7 @@ def test_cached_board_count_changes_when_objection_period_ends(corrected):
 
 def test_correction_must_be_confirmed_by_second_person_with_step_up(scenario):
     scenario.open()
-    correction, colleague = propose(scenario), add_second_staff_user(scenario)
+    correction, colleague = propose(scenario), add_second_staff_user()
     with pytest.raises(Forbidden, match="a colleague must confirm"):
         confirm(scenario, correction, scenario.staff)
     with pytest.raises(StepUpRequiredError):
@@ -222,7 +222,7 @@ def test_correction_must_be_confirmed_by_second_person_with_step_up(scenario):
 def test_correction_cannot_be_confirmed_by_account_with_proposers_name(scenario):
     scenario.open()
     with pytest.raises(Forbidden, match="a colleague must confirm"):
-        confirm(scenario, propose(scenario), add_second_staff_user(scenario, name="事務　局子"))
+        confirm(scenario, propose(scenario), add_second_staff_user(name="事務　局子"))
 
 
 def test_correction_rejects_meaning_changes_and_requires_review_of_wording(scenario):
@@ -242,7 +242,7 @@ def test_correction_rejects_meaning_changes_and_requires_review_of_wording(scena
     assert [finding.carries for finding in correction.findings] == ["wording"]
     with pytest.raises(Conflict, match="Another correction is awaiting"):
         propose(scenario)
-    colleague = add_second_staff_user(scenario)
+    colleague = add_second_staff_user()
     with pytest.raises(ValidationError, match="fixes a typo and nothing more") as error:
         confirm(scenario, correction, colleague, accepted=())
     assert "Tick its box" in str(error.value.problems[0].message)
@@ -260,7 +260,7 @@ def test_correction_rejects_meaning_changes_and_requires_review_of_wording(scena
 
 def test_confirming_correction_needs_open_vote_that_outlasts_objection_period(scenario):
     scenario.open()
-    correction, colleague = propose(scenario), add_second_staff_user(scenario)
+    correction, colleague = propose(scenario), add_second_staff_user()
     with pytest.raises(Conflict, match="Extend the deadline"):
         confirm(scenario, correction, colleague, window=DEADLINE - AT + TICK)
     db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="A mistake.")
@@ -271,7 +271,7 @@ def test_confirming_correction_needs_open_vote_that_outlasts_objection_period(sc
 @pytest.mark.variation
 def test_correction_updates_working_copy_only_if_unedited(scenario):
     scenario.open()
-    colleague = add_second_staff_user(scenario)
+    colleague = add_second_staff_user()
     amend(scenario, actor=colleague)
     copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     assert "Yet, in response" in copy["en"].text
@@ -329,7 +329,7 @@ def test_concurrent_confirmations_and_signoffs_apply_correction_once(scenario):
     scenario.open("1/3")
     correction, colleague, old_digest = (
         propose(scenario),
-        add_second_staff_user(scenario),
+        add_second_staff_user(),
         scenario.round.revision_digest,
     )
     results = run_concurrently(
@@ -350,7 +350,7 @@ def test_concurrent_confirmations_and_signoffs_apply_correction_once(scenario):
 @pytest.mark.both_databases
 def test_correction_locks_the_campaign_first(scenario):
     scenario.open()
-    correction, colleague = propose(scenario), add_second_staff_user(scenario)
+    correction, colleague = propose(scenario), add_second_staff_user()
     with record_locks() as tables:
         confirm(scenario, correction, colleague)
     assert tables[0] == "campaign"

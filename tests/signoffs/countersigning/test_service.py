@@ -15,12 +15,12 @@ from portal.signoffs.countersigning.service import preview_countersignature
 from portal.signoffs.rounds import separation_of_duties
 from portal.signoffs.rounds.extension import extend_round
 from portal.signoffs.tally import current_signoffs
+from tests.support.factories import configure
 from tests.support.installations import MemoryFileStore
 from tests.support.scenario import DUE, LATER, STAFF
 from tests.support.scenarios import corrections, offline_answers
 from tests.support.scenarios.offline_answers import LATER as RECORDED_AT
 from tests.support.scenarios.offline_answers import record_answer
-from tests.support.signoffs.rounds import enable_separation_of_duties
 
 pytestmark = pytest.mark.both_databases
 
@@ -48,7 +48,7 @@ def answers(scenario):
 
 @pytest.mark.parametrize("action", [publishes, opens, answers])
 def test_officer_who_published_opened_or_replied_cannot_countersign(scenario, action):
-    enable_separation_of_duties(scenario)
+    configure(officers_apart=True)
     secretary, officer = scenario.staff, scenario.officers[0]
     staff_officer = replace(officer, roles=officer.roles | frozenset(STAFF))
     scenario.staff = staff_officer if action is publishes else secretary
@@ -110,7 +110,7 @@ def closes(scenario, staff_officer):
 
 @pytest.mark.parametrize("action", [extends, records, confirms_answer, closes])
 def test_officer_who_extended_recorded_or_closed_cannot_countersign(scenario, action):
-    enable_separation_of_duties(scenario)
+    configure(officers_apart=True)
     scenario.open("2/3")
     officer = scenario.officers[0]
     message = action(scenario, replace(officer, roles=officer.roles | frozenset(STAFF)))
@@ -121,7 +121,7 @@ def test_officer_who_extended_recorded_or_closed_cannot_countersign(scenario, ac
 
 
 def test_officers_who_proposed_or_confirmed_a_correction_cannot_countersign(scenario):
-    enable_separation_of_duties(scenario)
+    configure(officers_apart=True)
     scenario.open("2/3")
     proposer, confirmer = map(add_case_manager_role, scenario.officers)
     corrections.confirm(scenario, corrections.propose(scenario, actor=proposer), confirmer)
@@ -143,7 +143,7 @@ def test_officer_who_ran_vote_can_countersign_without_separation_of_duties(scena
 
 @pytest.mark.variation
 def test_officer_who_ran_vote_can_countersign_if_duty_check_is_removed(scenario, monkeypatch):
-    enable_separation_of_duties(scenario)
+    configure(officers_apart=True)
     officer = scenario.officers[0]
     scenario.staff = replace(officer, roles=officer.roles | frozenset(STAFF))
     scenario.open("2/3")

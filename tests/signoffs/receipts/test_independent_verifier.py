@@ -182,13 +182,7 @@ def test_go_verifier_accepts_issued_letter_and_rejects_tampering(verifier_path, 
     scenario.open("2/3", officers_needed=1)
     scenario.carry(0, 1)
     scenario.countersign()
-    issue = db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    issue = scenario.reserve(installation)
     issuance.seal_issue(scenario.staff, issue_id=issue.id, installation=installation)
     db.run(log.sign_checkpoint, scenario.staff, key=installation.log_key)
     proof = db.read(lambda session, _actor: get_log_proof(session, issue.id), scenario.staff)

@@ -291,5 +291,5 @@ def test_staff_user_signing_for_company_regains_staff_seat_on_other_pages(app, v
 def test_signed_list_stays_locked_during_an_objection_period(app, vote):
     sign(vote, get_signer_actor(app, vote, send_request(vote)))
     token = send_request(vote, "works@company.example", use_case=requests.request_works)
-    amend(vote, actor=add_second_staff_user(vote, vote.staff.at))
+    amend(vote, actor=add_second_staff_user(vote.staff.at))
     assert db.read(explain_list_lock, get_signer_actor(app, vote, token), vote.campaign_id)

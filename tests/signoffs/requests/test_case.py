@@ -26,6 +26,7 @@ from tests.support.actors import anonymous_actor
 from tests.support.arguments import sending_arguments
 from tests.support.factories import configure
 from tests.support.letters.issued import SILENT, is_accessible, issue_letter
+from tests.support.rows import execute
 from tests.support.scenario_snapshots import run_or_restore
 from tests.support.sessions import client_with
 from tests.support.signoffs.requests import EMAIL, latest_token, send_request, start_code_session
@@ -73,10 +74,6 @@ def find_round(token):
 def list_addresses(issued, letter_id):
     signers = db.fetch(list_letter_signers, letter_id, [issued.scenario.member_ids[2]])
     return [signer.email for signer in signers.values()]
-
-
-def execute(statement):
-    db.run(lambda session, _actor: session.execute(statement).close(), anonymous_actor())
 
 
 def undo_on_letter(letter_id):

@@ -21,6 +21,7 @@ from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest
 from tests.support.actors import anonymous_actor, proven_invitee
 from tests.support.factories import PASSWORD
 from tests.support.letters.issued import SILENT, issue_letter
+from tests.support.rows import execute
 from tests.support.scenario_snapshots import run_or_restore
 from tests.support.signoffs.requests import open_vote, send_request
 
@@ -33,10 +34,6 @@ def upgrade():
             runpy.run_path(str(ROOT / "migrations/versions/0085_removed_signers.py"))["upgrade"]()
 
     db.run(run, anonymous_actor())
-
-
-def execute(statement):
-    db.run(lambda session, _actor: session.execute(statement).close(), anonymous_actor())
 
 
 def select(column, *conditions):

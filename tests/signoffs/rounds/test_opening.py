@@ -19,10 +19,10 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.shortfall import ApprovalShortfall
 from portal.signoffs.rounds.queries import list_letter_rounds
 from portal.signoffs.rounds.what_if import simulate_approvals
+from tests.support.factories import configure
 from tests.support.scenario import AT, make_submission
 from tests.support.scenarios.voting_site import check_before_sending, open_vote
 from tests.support.signoffs.review_form import read_review_form
-from tests.support.signoffs.rounds import enable_separation_of_duties
 
 # --- Checks ---
 
@@ -113,7 +113,7 @@ def test_review_warns_if_separation_of_duties_leaves_too_few_officers(scenario):
     secretary = scenario.staff
     scenario.staff = replace(scenario.officers[0], roles=scenario.officers[0].roles | secretary.roles)
     assert list_severities() == []
-    enable_separation_of_duties(scenario)
+    configure(officers_apart=True)
     assert list_severities() == ["mind"]
     assert allows_opening(check_before_sending(scenario, "1", officers_needed=2))
     scenario.staff = secretary

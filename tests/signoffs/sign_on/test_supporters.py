@@ -114,7 +114,7 @@ def test_new_round_takes_over_the_supporters_whose_signature_was_not_removed(sce
 def test_letter_is_not_issued_while_a_supporter_can_object_to_a_correction(scenario):
     scenario.open()
     scenario.support("Ink Society")
-    correcting.confirm(scenario, correcting.propose(scenario), correcting.add_second_staff_user(scenario))
+    correcting.confirm(scenario, correcting.propose(scenario), correcting.add_second_staff_user())
     scenario.now()
     scenario.carry()
     scenario.countersign()
@@ -162,7 +162,7 @@ def test_staff_record_a_supporters_withdrawal(app, scenario):
     (accepted,) = scenario.support("Ink Society")
     scenario.member_ids = [accepted.member_id]
     entry = record_answer(scenario, 0, "withdraw")
-    confirm(scenario, entry, correcting.add_second_staff_user(scenario, entry.at))
+    confirm(scenario, entry, correcting.add_second_staff_user(entry.at))
     (supporter,) = db.read(supporters.list_all_supporters, scenario.staff, round_id=scenario.round.id)
     assert supporter.state == "withdrawn"
 
@@ -175,7 +175,7 @@ def test_supporter_that_withdrew_returns_to_a_later_round_with_one_signer(app, s
     (first,) = db.run(supporters.accept_answers, scenario.staff, round_id=scenario.round.id, answers=[answer])
     scenario.member_ids = [first.member_id]
     entry = record_answer(scenario, 0, "withdraw")
-    confirm(scenario, entry, correcting.add_second_staff_user(scenario, entry.at))
+    confirm(scenario, entry, correcting.add_second_staff_user(entry.at))
     db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="Too early.")
     scenario.open()
     name, shown = answer.name if is_same_signer else "Kim Lee", scenario.shown(first.member_id)

@@ -23,8 +23,9 @@ from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.service import load_submission_rows, submit_list
 from tests.support.db_snapshots import restore_snapshot, save_snapshot
 from tests.support.queued_mail import list_mail
-from tests.support.scenarios.works_lists import OLD, SECRET, run_as, run_jobs, submit
+from tests.support.scenarios.works_lists import OLD, SECRET, run_as, submit
 from tests.support.tiers import sample_size
+from tests.support.worker import run_jobs
 
 pytestmark = pytest.mark.scenario(now=True, stub_lists=False)
 
@@ -147,9 +148,9 @@ def sign_then_submit(scenario, *later_lists):
 @pytest.mark.parametrize("narrower", [[OLD], pytest.param([OLD, RESTRICTED], marks=pytest.mark.variation)])
 def test_list_equal_to_the_signed_one_needs_a_new_signature(scenario, schedule, narrower):
     sign_then_submit(scenario, narrower)
-    run_jobs(scenario)
+    run_jobs(scenario.staff.at)
     submit(scenario, 0, OLD, SECRET)
-    run_jobs(scenario)
+    run_jobs(scenario.staff.at)
     assert len(list_mail("signoffs/works_replaced")) == 2
     assert db.fetch(find_secrets, scenario.campaign_id, f"We cite “{SECRET.title}”.")
     signature = scenario.sign(0).signoff

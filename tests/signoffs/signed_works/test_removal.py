@@ -29,17 +29,8 @@ from tests.support.audit.contents import extract_text
 from tests.support.installations import open_test_installation
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import build_scenario, start_of_minute
-from tests.support.scenarios.works_lists import (
-    NEW,
-    OLD,
-    SECRET,
-    TWO_WORKS,
-    edit,
-    get_verdict,
-    run_as,
-    run_jobs,
-    submit,
-)
+from tests.support.scenarios.works_lists import NEW, OLD, SECRET, TWO_WORKS, edit, get_verdict, run_as, submit
+from tests.support.worker import run_jobs
 
 pytestmark = pytest.mark.scenario(now=True, stub_lists=False)
 
@@ -86,7 +77,7 @@ def open_list(site):
 def test_removal_keeps_the_signature_and_asks_for_no_other(scenario, schedule):
     receipt = sign_list(scenario)
     remove(scenario, 2)
-    run_jobs(scenario)
+    run_jobs(scenario.staff.at)
     assert list(schedule()) == [OLD.title]
     assert not db.fetch(find_unsigned_lists, scenario.round, [receipt.signoff])
     assert not list_mail("signoffs/works_replaced")

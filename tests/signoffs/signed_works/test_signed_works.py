@@ -31,11 +31,11 @@ from tests.support.scenarios.works_lists import (
     get_verdict,
     list_claim_keys,
     run_as,
-    run_jobs,
     share,
     submit,
 )
 from tests.support.signoffs.rounds import OUTSIDER, run_round_jobs, send_for_signature
+from tests.support.worker import run_jobs
 
 pytestmark = pytest.mark.scenario(now=True, stub_lists=False)
 
@@ -89,7 +89,7 @@ def test_changed_works_list_prompts_new_signature_and_delays_auto_close(lists_si
     for member in range(3):
         scenario.sign(member)
     submit(scenario, 2, OLD)
-    run_jobs(scenario)
+    run_jobs(scenario.staff.at)
     assert OUTSIDER in [recipient for recipient, _ in list_mail("signoffs/works_replaced")]
     assert run_round_jobs(scenario) == "open"
     path, signatory = f"/rounds/{scenario.round.id}", lists_site.member(2)
@@ -172,7 +172,7 @@ def test_changed_list_warning_stays_during_an_objection_period(lists_site, scena
     send_for_signature(scenario)
     scenario.sign(2)
     submit(scenario, 2, OLD)
-    amend(scenario, actor=add_second_staff_user(scenario, scenario.staff.at))
+    amend(scenario, actor=add_second_staff_user(scenario.staff.at))
     assert "List changed after signing" in lists_site.get(scenario.staff, f"/rounds/{scenario.round.id}")
 
 
@@ -182,7 +182,7 @@ def test_resubmitting_identical_works_list_sends_no_request_to_sign_again(scenar
     scenario.open()
     scenario.sign(0)
     submit(scenario, 0, OLD)
-    run_jobs(scenario)
+    run_jobs(scenario.staff.at)
     assert not list_mail("signoffs/works_replaced")
 
 

@@ -18,7 +18,7 @@ def test_correction_is_proposed_confirmed_and_objected_to_through_pages(site):
     scenario.open("1/3", deadline=now + timedelta(days=14))
     scenario.sign(0)
     scenario.sign(1, consents={**CONSENTS, "corrections": False})
-    vote, colleague = f"/rounds/{scenario.round.id}", add_second_staff_user(scenario, now)
+    vote, colleague = f"/rounds/{scenario.round.id}", add_second_staff_user(now)
     draft = f"/drafts/{scenario.letter_id}"
     offer = f"{draft}/edited?as=correction"
 

@@ -182,7 +182,7 @@ def test_supporter_cannot_abstain(site, supporter):
 
 def test_supporter_is_notified_of_a_correction_and_can_object(site, supporter):
     scenario = site.scenario
-    colleague = correcting.add_second_staff_user(scenario, scenario.staff.at)
+    colleague = correcting.add_second_staff_user(scenario.staff.at)
     correcting.confirm(scenario, correcting.propose(scenario, reason=NOTE), colleague)
     email = get_last_context(scenario, "signoffs/corrected")
     assert (email["waits"], email["reason"]) == (True, "")

@@ -13,7 +13,7 @@ from portal.works.submissions.latest import (
 )
 from portal.works.submissions.service import load_submission_rows
 from tests.signoffs.views.browsing import open_link, sign
-from tests.support.notifications.queue import list_message_rows
+from tests.support.queued_mail import list_message_rows
 from tests.support.scenarios.link_signer import get_answer, request_signer
 from tests.support.signoffs.rounds import rename_company
 from tests.support.stubs import replace_function

@@ -13,7 +13,6 @@ from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound, StepUpRequiredError, ValidationError
 from portal.core.ids import new_id
 from portal.letters import service as letters
-from portal.letters.issuance import service as issuance
 from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind
@@ -147,13 +146,7 @@ def test_letter_omits_voided_company_and_certificate_gives_reason(scenario, tmp_
     scenario.countersign()
     void(scenario, get_answer(scenario, 0))
     installation = open_test_installation(tmp_path)
-    issue = db.run(
-        issuance.reserve_issue,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_empty_annex=True,
-    )
+    issue = scenario.reserve(installation)
     record = db.read(letters.get_full_record, scenario.staff, issue.id)
     for edition in EditionKind:
         projected = json.dumps(project_record(record, edition, [])[0])

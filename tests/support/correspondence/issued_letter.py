@@ -13,8 +13,6 @@ from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.dto import IssueView
 from portal.letters.installation import Installation
-from portal.letters.issuance import service as issuance
-from portal.signoffs.rounds.closing import close_round
 from tests.support.scenario import CONSENTS, SignoffScenario
 from tests.support.scenario_snapshots import run_or_restore
 
@@ -34,29 +32,23 @@ class IssuedLetterFixture:
         self.letter = self.issue_with(0, 1, 2)
         self.round = self.scenario.round
 
-    def pass_vote(self, *members: int) -> None:
+    def _carry(self, *members: int) -> None:
         scenario = self.scenario
         scenario.open("1")
         for member in members:
             scenario.sign(member, consents={**CONSENTS, "naming": NAMING[member], "listing": "withheld"})
         if self.supporters:
             scenario.support(*self.supporters)
-        scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
-        scenario.countersign()
+        scenario.close()
+
+    def pass_vote(self, *members: int) -> None:
+        self._carry(*members)
+        self.scenario.countersign()
 
     def issue_with(self, *members: int) -> IssueView:
         """Have these members approve the scenario's current letter, then seal it."""
-        self.pass_vote(*members)
-        staff = self.scenario.staff
-        reserved = db.run(
-            issuance.reserve_issue,
-            staff,
-            letter_id=self.scenario.letter_id,
-            installation=self.installation,
-            accept_empty_annex=True,
-        )
-        issuance.seal_issue(staff, issue_id=reserved.id, installation=self.installation)
-        return db.read(letters.get_issue, staff, reserved.id)
+        self._carry(*members)
+        return self.scenario.issue(self.installation)
 
     def run(self, use_case, actor: Actor | None = None, **arguments):
         """Run a service function on the letter, as staff unless *actor* is given."""

@@ -8,12 +8,8 @@ from flask import Flask
 
 from portal import db
 from portal.audit import log
-from portal.drafting.follow_ups import create_follow_up_letter
-from portal.drafting.service import load_revision
 from portal.letters import supplements
 from portal.letters.dto import IssueView
-from portal.letters.issuance import service as issuance
-from portal.signoffs.rounds.closing import close_round
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS, SignoffScenario
 from tests.support.scenario_snapshots import run_or_restore
@@ -59,21 +55,10 @@ def issue_open_vote(app, scenario, **later):
     tokens = send_request(scenario), send_request(scenario, SILENT, 2)
     for member in (0, 1):
         scenario.sign(member, consents={**CONSENTS, "naming": "public", "listing": "withheld"})
-    scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
-    scenario.countersign()
-    staff, installation = (
-        scenario.at(scenario.staff, scenario.staff.at + timedelta(**later)),
-        app.extensions["rensho-installation"],
-    )
-    issue = db.run(
-        issuance.reserve_issue,
-        staff,
-        letter_id=scenario.letter_id,
-        installation=installation,
-        accept_overdue=True,
-        accept_empty_annex=True,
-    )
-    issuance.seal_issue(staff, issue_id=issue.id, installation=installation)
+    scenario.close()
+    staff = scenario.at(scenario.staff, scenario.staff.at + timedelta(**later))
+    installation = app.extensions["rensho-installation"]
+    issue = scenario.issue(installation, staff, accept_overdue=True)
     db.run(log.sign_checkpoint, staff, key=installation.log_key)
     return Issued(app, scenario, issue, *tokens)
 
@@ -94,10 +79,7 @@ def list_recipients(template):
 
 def sign_follow_up(issued, naming, at=None, member=0):
     scenario = issued.scenario
-    text = db.fetch(load_revision, scenario.round.revision_id).document
-    scenario.letter_id = db.run(
-        create_follow_up_letter, scenario.staff, letter_id=scenario.letter_id, text=text
-    ).id
+    scenario.start_follow_up()
     scenario.publish("Follow-up", lambda _code, text: text)
     open_vote(scenario)
     scenario.sign(member, at=at, consents=CONSENTS | {"naming": naming})

@@ -1,6 +1,7 @@
 """Invite the users of a member, and accept the invitations."""
 
 import itertools
+import re
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
@@ -14,10 +15,11 @@ from portal.members.invitations import answers, handover
 from portal.members.invitations.answers import accept_invitation
 from portal.members.invitations.dto import find_account
 from portal.members.invitations.service import invite_person
-from portal.members.registry.service import set_association
 from portal.notifications import mailer
+from portal.notifications.delivery import deliver_due
+from portal.notifications.inbox import read_inbox_message
 from tests.support.actors import make_actor, proven_invitee
-from tests.support.factories import ASSOCIATION, AT, PASSWORD, make_member, make_person
+from tests.support.factories import AT, PASSWORD, create_association, make_member, make_person
 
 _NUMBERS = itertools.count()
 STAFF_ROLES = (Role.case_manager, Role.administrator)
@@ -27,7 +29,7 @@ MEMBER_ROLES = [Role.viewer, Role.contributor, Role.signatory, Role.manager]
 @pytest.fixture
 def mizuki(database, inbox):
     """Set up the association and return its member Mizuki Music Publishing."""
-    db.run(set_association, system_actor(AT), **ASSOCIATION)
+    create_association()
     return make_member()
 
 
@@ -50,18 +52,12 @@ def invite(member, actor=None, email="aya@mizuki.example", roles=MEMBER_ROLES, *
 
 
 def anonymous(at=AT):
-    from dataclasses import replace
-
     return replace(make_actor(at=at), person_id=None)
 
 
 def accept(token, at=AT, **more):
-    return db.run(
-        accept_invitation,
-        anonymous(at),
-        token=token,
-        **{"name": "水城 彩", "password": PASSWORD, **more},
-    )
+    details = {"name": "水城 彩", "password": PASSWORD, **more}
+    return db.run(accept_invitation, anonymous(at), token=token, **details)
 
 
 def read_invitation(token):
@@ -70,18 +66,9 @@ def read_invitation(token):
 
 def read_invitation_tokens(folder: Path) -> list[str]:
     """Deliver queued mail and return the tokens of all invitations sent so far, oldest first."""
-    import email
-    import re
-    from email import policy
-
-    from portal.notifications.delivery import deliver_due
-
     deliver_due(datetime(2030, 1, 1, tzinfo=UTC))
-    texts = [
-        email.message_from_bytes(path.read_bytes(), policy=policy.default).get_body(("plain",)).get_content()
-        for path in sorted(folder.glob("*.eml"))
-    ]
-    return [match for text in texts for match in re.findall(r"/invitation/([\w-]+)", text)]
+    texts = (read_inbox_message(path).text for path in sorted(folder.glob("*.eml")))
+    return [token for text in texts for token in re.findall(r"/invitation/([\w-]+)", text)]
 
 
 def newest_token():

@@ -5,7 +5,6 @@ from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 
 import sqlalchemy as sa
-from sqlalchemy import select
 
 from portal import db
 from portal.core.actor import system_actor
@@ -40,43 +39,22 @@ def add_many(count):
 def add_code(key="code"):
     """Enqueue an email with a one-time code."""
     context = {"reader": "Aya", "member": {"en": "Mizuki"}, "minutes": 10}
-    db.run(
-        outbox.enqueue_message,
-        system_actor(AT),
-        key=key,
-        to=f"{key}@mizuki.example",
-        language="en",
-        template="signoffs/code",
-        context=context,
-        secret={"code": "123456"},
-    )
+    enqueue_mail(key, f"{key}@mizuki.example", context, "signoffs/code", secret={"code": "123456"})
 
 
 def enqueue_mail(
-    key="k", to="aya@mizuki.example", context=CONTEXT, template="invitation", language="en", at=AT
+    key="k",
+    to="aya@mizuki.example",
+    context=CONTEXT,
+    template="invitation",
+    language="en",
+    at=AT,
+    secret=None,
 ):
-    db.run(
-        lambda session, actor: outbox.enqueue_message(
-            session,
-            actor,
-            key=key,
-            to=to,
-            language=language,
-            template=template,
-            context=context,
-            secret={"path": "/invitation/abc123"} if template in outbox.SECRET_LINK_TEMPLATES else None,
-        ),
-        system_actor(at),
-    )
-
-
-def list_message_rows() -> list[Message]:
-    return list(
-        db.read(
-            lambda session, actor: session.scalars(select(Message).order_by(Message.id)).all(),
-            system_actor(AT),
-        )
-    )
+    if template in outbox.SECRET_LINK_TEMPLATES:
+        secret = secret or {"path": "/invitation/abc123"}
+    content = {"language": language, "template": template, "context": context, "secret": secret}
+    db.run(outbox.enqueue_message, system_actor(at), key=key, to=to, **content)
 
 
 class Backend:
@@ -113,11 +91,8 @@ def fail(*templates, error="550 5.4.5 Daily user sending limit exceeded", **valu
 
 def enter_server(app, port, **values):
     values |= {"RENSHO_MAIL": f"smtp://127.0.0.1:{port}", "RENSHO_MAIL_FROM": "letters@ha.example"}
-    secrets = app.extensions["rensho-settings"].secrets
-    db.run(
-        lambda session, _actor: store.write_section(session, store.Section.mail, values, secrets),
-        system_actor(datetime.now(UTC)),
-    )
+    with db.transaction() as session:
+        store.write_section(session, store.Section.mail, values, app.extensions["rensho-settings"].secrets)
 
 
 def deliver_all(at):

@@ -1,7 +1,6 @@
-"""A scriptable SMTP server on loopback."""
+"""SMTP servers on loopback: a `Relay` whose every reply can be scripted, and aiosmtpd's conforming one."""
 
 import asyncio
-import socket
 import socketserver
 import ssl
 import threading
@@ -137,48 +136,28 @@ def relay():
     server.stop()
 
 
-class Handler:
-    """An aiosmtpd handler. ``refuse`` and ``farewell`` are its RCPT and QUIT replies; ``pause`` delays DATA."""
-
-    def __init__(self):
-        self.messages = []
-        self.refuse = None
-        self.pause = 0
-        self.farewell = "221 Bye"
-
-    async def handle_RCPT(self, server, session, envelope, address, options):
-        if self.refuse:
-            return self.refuse
-        envelope.rcpt_tos.append(address)
-        return "250 OK"
-
-    async def handle_DATA(self, server, session, envelope):
-        self.messages.append((envelope.rcpt_tos, envelope.content))
-        await asyncio.sleep(self.pause)
-        return "250 OK"
-
-    async def handle_QUIT(self, server, session, envelope):
-        return self.farewell
-
-
-@pytest.fixture
-def smtp():
-    handler = Handler()
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port = probe.getsockname()[1]
-    controller = Controller(handler, hostname="127.0.0.1", port=port, enable_SMTPUTF8=True)
-    controller.start()
-    handler.url = f"smtp://127.0.0.1:{port}"
-    yield handler
-    controller.stop()
-
-
 @dataclass
 class MailServer:
+    """A handler for aiosmtpd. With a *folder*, it also saves each message there as an ``.eml`` file.
+
+    ``refuse`` and ``farewell`` are its replies to RCPT and QUIT, and ``pause`` delays its reply to DATA.
+    """
+
     port: int
     envelopes: list = field(default_factory=list)
     folder: Path | None = None
+    refuse: str = ""
+    farewell: str = "221 Bye"
+    pause: float = 0
+
+    @property
+    def url(self) -> str:
+        return f"smtp://127.0.0.1:{self.port}"
+
+    async def handle_RCPT(self, _server, _session, envelope, address, _options) -> str:
+        if not self.refuse:
+            envelope.rcpt_tos.append(address)
+        return self.refuse or "250 OK"
 
     async def handle_DATA(self, _server, _session, envelope) -> str:
         self.envelopes.append(envelope)
@@ -186,7 +165,11 @@ class MailServer:
             partial = self.folder / f"{len(self.envelopes):04}"
             partial.write_bytes(envelope.content)
             partial.rename(partial.with_suffix(".eml"))
+        await asyncio.sleep(self.pause)
         return "250 OK"
+
+    async def handle_QUIT(self, _server, _session, _envelope) -> str:
+        return self.farewell
 
 
 @contextmanager
@@ -198,3 +181,9 @@ def running_mail_server() -> Iterator[MailServer]:
         yield server
     finally:
         controller.stop()
+
+
+@pytest.fixture
+def smtp() -> Iterator[MailServer]:
+    with running_mail_server() as server:
+        yield server

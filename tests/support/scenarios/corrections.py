@@ -11,26 +11,16 @@ from portal.drafting import working_copy
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections import edits, objections
 from portal.signoffs.corrections import service as corrections
-from tests.support.actors import make_actor
 from tests.support.campaigns import change_recipient
+from tests.support.factories import add_user
 from tests.support.scenario import AT
 
 HOUR = timedelta(hours=1)
 WINDOW = 48 * HOUR
 
 
-def add_second_staff_user(scenario, at=AT, name="Second"):
-    """Create a second staff user and return their actor."""
-
-    def make(session, actor):
-        from portal.identity.people.service import create_person
-        from portal.members.seats.service import add_seat
-
-        person = create_person(session, actor, email="second@fca.example", name=name, language="ja")
-        add_seat(session, actor, person_id=person.id, member_id=None, roles=[Role.case_manager])
-        return make_actor(Role.case_manager, person_id=person.id, at=at, person_name=name)
-
-    return db.run(make, scenario.staff)
+def add_second_staff_user(at=AT, name="Second"):
+    return add_user(Role.case_manager, name=name, email="second@fca.example", at=at)
 
 
 def load_texts(session, revision_id):
@@ -122,7 +112,7 @@ def confirm(scenario, correction, actor, *, accepted=None, window=WINDOW):
 
 def amend(scenario, change=add_comma, actor=None):
     """Propose and confirm a correction, then reload the scenario's round."""
-    amendment = confirm(scenario, propose(scenario, change), actor or add_second_staff_user(scenario))
+    amendment = confirm(scenario, propose(scenario, change), actor or add_second_staff_user())
     scenario.now()
     return amendment
 

@@ -4,11 +4,11 @@ import re
 from datetime import timedelta
 
 import pytest
-import sqlalchemy as sa
 from flask_login import login_user
 
 from portal import db
 from portal.notifications import mailer
+from portal.notifications.models import Message
 from portal.signoffs import service as signoffs
 from portal.signoffs.models import Visibility
 from portal.signoffs.requests import service as requests
@@ -16,16 +16,14 @@ from portal.web.context import current_actor
 from portal.wiring.current_user import load_user
 from portal.works.submissions.latest import get_latest_submission
 from tests.support.client import hidden_fields, require_status
+from tests.support.queued_mail import list_message_rows
 from tests.support.signoffs.requests import EMAIL, set_invited, start_code_session
 from tests.support.stubs import replace_function
 
 
 def read_secrets(template, email=EMAIL):
-    message = db.Base.metadata.tables["message"].c
-    query = sa.select(message.secret).where(message.template == template, message.recipient == email)
-    with db.get_database().readers() as session:
-        secrets = session.scalars(query.order_by(message.id))
-        return [mailer.get_mailer().decrypt(secret) for secret in secrets if secret]
+    rows = list_message_rows(Message.template == template, Message.recipient == email)
+    return [mailer.get_mailer().decrypt(row.secret) for row in rows if row.secret]
 
 
 class Signer:

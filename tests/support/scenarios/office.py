@@ -7,7 +7,6 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, system_actor
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
@@ -24,7 +23,9 @@ from portal.sending.signers import read_signer_table
 from portal.signoffs.rounds.queries import list_letter_rounds
 from tests.support.actors import make_actor
 from tests.support.arguments import sending_arguments
+from tests.support.campaigns import change_recipient
 from tests.support.db_snapshots import fill_or_restore
+from tests.support.factories import add_user
 from tests.support.scenario import start_of_minute
 
 LETTER = "# Harbour fees\n\nDear Minister,\n\nPlease keep the fees as they are.\n\nYours sincerely,"
@@ -129,18 +130,13 @@ def office_on_each_database(app):
 
 
 def add_second_staff(office):
-    system = system_actor(office.staff.at)
-    person = db.run(create_person, system, email=KIM, name="Kim Roe", language="en")
-    db.run(add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
-    return replace(office.staff, person_id=person.id)
+    kim = add_user(Role.case_manager, name="Kim Roe", email=KIM, language="en", at=office.staff.at)
+    return replace(office.staff, person_id=kim.person_id)
 
 
 def set_addressee(office, names):
-    campaign = db.read(campaigns.get_campaign, office.staff, office.letter.campaign_id)
-    unchanged = {name: getattr(campaign, name) for name in ("title", "summary", "order_rule")}
-    addressee = {**campaign.addressee, "names": names}
-    db.run(campaigns.update_campaign, office.staff, campaign_id=campaign.id, addressee=addressee, **unchanged)
+    change_recipient(office.staff, office.letter.campaign_id, names=names)
 
 
 def list_rounds(office):
-    return db.read(lambda session, _actor: list_letter_rounds(session, office.letter.id), office.staff)
+    return db.fetch(list_letter_rounds, office.letter.id)

@@ -6,12 +6,11 @@ from datetime import UTC, datetime
 
 from portal import db
 from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
-from portal.letters.issuance import snapshot
 from portal.letters.preflight.service import check_round
 from portal.members.registry.service import edit_member, load_member
 from portal.members.registry.validation import MemberRow
-from portal.signoffs.rounds.freezing import preview_issuance
 from tests.support.client import Page, require_status
+from tests.support.issuing import preview_record
 from tests.support.scenarios.office import LINES
 from tests.support.scenarios.status_page import ACME
 from tests.support.sending.link_visitor import JANE, LinkVisitor
@@ -65,13 +64,7 @@ class SignerNames:
 
     def preview(self):
         """Return the signer whom the letter would print for Acme, and the certificate's rows by label."""
-
-        def build(session, actor):
-            frozen = preview_issuance(session, actor, round_id=self.round.id)
-            return snapshot.build_reviewed_record(
-                session, actor, frozen, self.app.extensions["rensho-installation"]
-            )[0]
-
-        record = db.read(build, self.office.staff)
+        installation = self.app.extensions["rensho-installation"]
+        record, _works = preview_record(self.office.staff, self.round.id, installation)
         (entry,) = record["signatories"]["named"]
         return entry["signer"]["name"], dict(record["counted"]["answers"][self.member_id]["evidence"])

@@ -7,10 +7,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from portal import db
-from portal.jobs.registry import JobRegistry, Lane
-from portal.letters.issuance.snapshot import build_reviewed_record
-from portal.signoffs import jobs, tally
-from portal.signoffs.rounds.freezing import preview_issuance
+from portal.signoffs import tally
 from portal.worker import make_worker
 from portal.works.claims.service import mark_joint
 from portal.works.fields.work import WorkKind, WorkRow
@@ -18,6 +15,7 @@ from portal.works.lists.service import reopen_list, replace_rows
 from portal.works.submissions.service import submit_list
 from tests.support.client import submit as submit_form
 from tests.support.installations import open_test_installation
+from tests.support.issuing import preview_record
 from tests.support.scenarios.voting_site import Site
 from tests.support.table_imports import read_csv
 from tests.support.works.sample_lists import list_matches
@@ -37,13 +35,7 @@ def lists_site(app, scenario):
 def draft_record(tmp_path, scenario):
     """Return a function that builds the letter's record and works as issuing would."""
     installation = open_test_installation(tmp_path / "installation")
-
-    def build(session, actor):
-        return build_reviewed_record(
-            session, actor, preview_issuance(session, actor, round_id=scenario.round.id), installation
-        )[:2]
-
-    return lambda: db.read(build, scenario.staff)
+    return lambda: preview_record(scenario.staff, scenario.round.id, installation)
 
 
 @pytest.fixture
@@ -82,15 +74,7 @@ def share(scenario, row):
 
 
 def get_verdict(scenario):
-    return db.read(
-        lambda session, actor: tally.get_verdict(session, scenario.round.id, actor.at), scenario.staff
-    )
-
-
-def run_jobs(scenario):
-    registry = JobRegistry()
-    jobs.register_jobs(registry)
-    registry.create_worker(Lane.fast).drain(scenario.staff.at)
+    return db.fetch(tally.get_verdict, scenario.round.id, scenario.staff.at)
 
 
 def export_listings(site):

@@ -2,17 +2,13 @@
 
 import re
 
-import sqlalchemy as sa
-
 from portal import db
-from portal.notifications import mailer
-from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
 from portal.signoffs.answers import participation
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.lists.service import get_works_list, replace_rows
 from portal.works.submissions import service as submissions
-from tests.support.actors import anonymous_actor
+from tests.support.queued_mail import list_message_rows, render
 from tests.support.scenarios.link_signer import actor_at
 from tests.support.sessions import client_with
 from tests.support.signoffs.requests import start_code_session
@@ -55,13 +51,9 @@ class Holder:
 
 def read_emails(template):
     """Return the text and the personal link's token of each queued email of this kind, by recipient."""
-    query = sa.select(Message.recipient, Message.context, Message.secret).where(Message.template == template)
     emails = {}
-    for to, context, secret in db.read(
-        lambda session, _actor: session.execute(query).all(), anonymous_actor()
-    ):
-        assert to not in emails
-        values = {**context, **mailer.get_mailer().decrypt(secret)}
-        text = render_email(template, "en", values, mailer.get_mailer())[1]
-        emails[to] = text, re.search(r"/sign/([\w-]+)", text)[1]
+    for row in list_message_rows(Message.template == template):
+        assert row.recipient not in emails
+        _subject, text = render(row, "en")
+        emails[row.recipient] = text, re.search(r"/sign/([\w-]+)", text)[1]
     return emails

@@ -2,9 +2,7 @@
 
 import pytest
 
-from portal import db
-from portal.letters.issuance.snapshot import build_reviewed_record
-from portal.signoffs.rounds import freezing
+from tests.support.issuing import preview_record
 from tests.support.scenarios.office import list_rounds
 from tests.support.sending.link_visitor import JANE, LinkVisitor
 from tests.support.sessions import restore_step_up
@@ -29,11 +27,10 @@ def sign(visitor, **fields):
 
 
 def list_signatories(app, office):
-    def build(session, actor, round_id):
-        frozen = freezing.preview_issuance(session, actor, round_id=round_id)
-        return build_reviewed_record(session, actor, frozen, app.extensions["rensho-installation"])[0]
-
-    return db.read(build, office.staff, list_rounds(office)[0].id)["signatories"]["named"]
+    record, _works = preview_record(
+        office.staff, list_rounds(office)[0].id, app.extensions["rensho-installation"]
+    )
+    return record["signatories"]["named"]
 
 
 def list_choices(visitor, name, state=""):

@@ -3,13 +3,11 @@
 from datetime import UTC, datetime, timedelta
 
 import pytest
-import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns.models import Participation, ParticipationState
+from portal.campaigns.models import Participation
 from portal.core.actor import Actor
-from portal.identity.people.service import create_person
 from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.requests import codes, dispatch
 from portal.signoffs.requests import service as requests
@@ -18,8 +16,9 @@ from portal.signoffs.service import get_round_unchecked
 from tests.support.actors import anonymous_actor
 from tests.support.arguments import make_submitted
 from tests.support.client import submit
-from tests.support.factories import PASSWORD, configure
+from tests.support.factories import configure, make_account
 from tests.support.queued_mail import read_secret
+from tests.support.rows import update
 from tests.support.scenario import CONSENTS
 from tests.support.sessions import restore_step_up
 
@@ -68,14 +67,7 @@ def start_code_session(token, **later):
 
 
 def create_account(email=EMAIL, name="Kana Mori"):
-    return db.run(
-        create_person,
-        anonymous_actor(),
-        email=email,
-        name=name,
-        language="en",
-        password=PASSWORD,
-    )
+    return make_account(email, name)
 
 
 def answer(scenario, member=0, round_id=None, **changes):
@@ -115,10 +107,7 @@ def request_signature(site, round_id, member, email=EMAIL):
 
 
 def set_invited(site, n=0):
-    update = sa.update(Participation).where(Participation.member_id == site.scenario.member_ids[n])
-    db.run(
-        lambda s, _a: s.execute(update.values(state=ParticipationState.invited)).close(), site.scenario.staff
-    )
+    update(Participation, Participation.member_id == site.scenario.member_ids[n], state="invited")
 
 
 def dismiss_requests(session: Session, actor: Actor, *, round_id: str, member_id: str) -> None:

@@ -5,23 +5,17 @@ from datetime import timedelta
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.core.ids import new_id
 from portal.identity.people.service import edit_account
 from portal.members.registry.service import (
     edit_member,
-    find_association,
-    get_association,
     load_member,
-    set_association,
 )
 from portal.members.registry.validation import member_row
-from portal.members.seats.service import add_seat
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds import extension, progress
 from portal.signoffs.rounds.closing import close_due_rounds
 from portal.signoffs.voiding.service import void_approval
-from tests.support.actors import make_actor
-from tests.support.factories import make_person
+from tests.support.factories import add_user
 from tests.support.scenario import AT, DEADLINE, DUE
 from tests.support.scenario import LATER as DUE_LATER
 from tests.support.worker import run_jobs
@@ -95,37 +89,5 @@ def rename_signer(scenario, index, name):
     run_jobs(actor.at)
 
 
-def enable_separation_of_duties(scenario):
-    def change(session, actor):
-        association = find_association(session, actor)
-        set_association(
-            session,
-            actor,
-            names=association.names,
-            code=association.code,
-            address=association.address,
-            contact=association.contact,
-            choices={"officers_apart": True},
-        )
-
-    db.run(change, scenario.staff)
-
-
-def set_two_person_rule(scenario, enabled=True):
-    association = db.read(lambda s, _a: get_association(s), scenario.staff)
-    db.run(
-        set_association,
-        system_actor(AT),
-        names=association.names,
-        code=association.code,
-        address=association.address,
-        contact=association.contact,
-        choices={"two_people": enabled},
-    )
-
-
-def add_colleague(scenario, *roles, member=0, name="Clerk"):
-    person = make_person(f"{new_id()}@example.example", name)
-    member_id = scenario.member_ids[member]
-    db.run(add_seat, system_actor(AT), person_id=person.id, member_id=member_id, roles=roles)
-    return make_actor(*roles, person_id=person.id, person_name=name, member_id=member_id, at=AT)
+def add_colleague(scenario, *roles, name="Clerk"):
+    return add_user(*roles, name=name, member_id=scenario.member_ids[0], at=AT)
