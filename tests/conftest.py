@@ -24,7 +24,6 @@ pytest_plugins = [
     "tests.support.members.registry",
     "tests.support.network",
     "tests.support.notifications.relay",
-    "tests.support.ops.recovery",
     "tests.support.ops.settings_pages",
     "tests.support.pdf_speedups",
     "tests.support.scenario",

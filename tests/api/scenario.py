@@ -1,9 +1,8 @@
 """Fixture data for API tests: the demo with one issued letter and a second under vote."""
 
-import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from wsgiref.simple_server import WSGIRequestHandler, make_server
 
@@ -21,12 +20,13 @@ from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting.composition import brief as briefs
 from portal.drafting.wizard import examples
-from portal.identity.people.service import create_person
 from portal.members.seats.service import add_seat
 from portal.rehearsal import demo, scenario
 from portal.signoffs.rounds.opening import open_round
 from tests.application import demo_after_issue
 from tests.support.actors import system_now
+from tests.support.factories import make_account
+from tests.support.loopback import QuietHandler, serving
 
 TABLES = {
     "member_id": "member", "invitation_id": "invitation", "campaign_id": "campaign", "exhibit_id": "exhibit",
@@ -75,15 +75,13 @@ def operation_path(operation: Operation) -> str:
     )
 
 
-def create_user(*roles: Role, member_id: str | None = None) -> Actor:
-    """Create another staff user, or a user of *member_id*, and return their actor."""
-    person = db.run(
-        create_person, system_now(), email=f"{new_id()}@alliance.example", name="霧島 光", language="en"
-    )
+def create_user(*roles: Role) -> Actor:
+    """Create another staff user, by default a case manager, and return their actor."""
+    person = make_account(f"{new_id()}@alliance.example", "霧島 光", None)
     seat = db.run(
-        add_seat, system_now(), person_id=person.id, member_id=member_id, roles=roles or [Role.case_manager]
+        add_seat, system_now(), person_id=person.id, member_id=None, roles=roles or [Role.case_manager]
     )
-    return scenario.actor_for_seat(seat, system_now().at)
+    return scenario.actor_for_seat(seat, datetime.now(UTC))
 
 
 def token(actor: Actor | None = None, **kw) -> tokens.CreatedToken:
@@ -98,22 +96,15 @@ def create_api_client(app: Flask, secret: str = ""):
     return client
 
 
-class _QuietHandler(WSGIRequestHandler):
-    def log_message(self, *_: object) -> None:
-        pass
-
-
 @contextmanager
 def run_server(server) -> Iterator[str]:
     """Run *server* in a thread and yield its URL."""
-    thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02})
-    thread.start()
-    try:
+    with serving(server):
         yield f"http://localhost:{server.server_port}"
-    finally:
-        server.shutdown()
-        thread.join(5)
-        server.server_close()
+
+
+class _QuietHandler(WSGIRequestHandler):
+    log_message = QuietHandler.log_message
 
 
 def serve_app(application):

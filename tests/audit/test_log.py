@@ -27,11 +27,6 @@ pytestmark = pytest.mark.both_databases
 AUDITOR = make_actor(Role.auditor, at=AT)
 
 
-@pytest.fixture
-def key(tmp_path):
-    return load_or_make_signer(tmp_path / "keys" / "log.key", "log.association.example")
-
-
 def all_entries(limit=500):
     return db.read(log.list_log_entries, AUDITOR, limit=limit)[::-1]
 
@@ -63,7 +58,7 @@ def test_system_log_entries_have_no_person(database):
 
 
 @pytest.mark.asvs("2.3.3")
-def test_rolled_back_transaction_leaves_no_entries_or_position_gaps(database, key):
+def test_rolled_back_transaction_leaves_no_entries_or_position_gaps(database, log_key):
     def append_and_fail(session, actor):
         add(session, actor, count=3)
         session.flush()
@@ -74,11 +69,11 @@ def test_rolled_back_transaction_leaves_no_entries_or_position_gaps(database, ke
         with pytest.raises(ZeroDivisionError):
             db.run(append_and_fail, ACTOR)
     assert [e.position for e in all_entries()] == list(range(9))
-    assert check(key).is_intact
+    assert check(log_key).is_intact
 
 
 @pytest.mark.variation
-def test_concurrent_appends_are_each_stored_once_without_gaps(database, key):
+def test_concurrent_appends_are_each_stored_once_without_gaps(database, log_key):
     barrier = threading.Barrier(8)
 
     def work(thread):
@@ -92,7 +87,7 @@ def test_concurrent_appends_are_each_stored_once_without_gaps(database, key):
     entries = all_entries()
     assert [e.position for e in entries] == list(range(80))
     assert len({e.subject for e in entries}) == 80
-    assert check(key) == integrity.LogCheck(80, 0, ())
+    assert check(log_key) == integrity.LogCheck(80, 0, ())
 
 
 def test_entries_of_one_transaction_keep_their_append_order(database):
@@ -144,18 +139,18 @@ def test_log_entry_is_limited_to_65535_bytes(database):
 @pytest.mark.parametrize("table", ["log_entry", "log_node", "log_checkpoint"])
 @pytest.mark.parametrize("verb", ["DELETE FROM {}", "UPDATE {} SET {}={}"])
 @pytest.mark.asvs("16.4.2")
-def test_log_tables_reject_update_and_delete(database, key, table, verb):
+def test_log_tables_reject_update_and_delete(database, log_key, table, verb):
     db.run(add, ACTOR)
-    db.run(sign, ACTOR, key=key)
+    db.run(sign, ACTOR, key=log_key)
     column = {"log_entry": "subject", "log_node": "hash", "log_checkpoint": "text"}[table]
     with pytest.raises(sa.exc.DBAPIError, match="append-only"), database.write.begin() as connection:
         connection.exec_driver_sql(verb.format(table, column, column))
 
 
-def test_inclusion_proofs_verify_and_exist_only_up_to_the_checkpoint(database, key):
+def test_inclusion_proofs_verify_and_exist_only_up_to_the_checkpoint(database, log_key):
     for n in range(7):
         db.run(add, ACTOR, count=n, start=n * 10)
-    checkpoint = db.run(sign, ACTOR, key=key)
+    checkpoint = db.run(sign, ACTOR, key=log_key)
     db.run(add, ACTOR, count=4, start=100)  # after the checkpoint
     for entry in all_entries():
         inclusion = proof(entry.kind, entry.subject)
@@ -164,82 +159,82 @@ def test_inclusion_proofs_verify_and_exist_only_up_to_the_checkpoint(database, k
             continue
         parsed = TlogProof.parse(inclusion.text())
         assert parsed.extra == entry.data
-        assert parsed.verify(merkle.leaf_hash(parsed.extra), key.verifier).size == checkpoint.size
+        assert parsed.verify(merkle.leaf_hash(parsed.extra), log_key.verifier).size == checkpoint.size
     assert proof("no:such:thing", "s0") is None
 
 
-def test_inclusion_proof_is_for_the_latest_matching_entry(database, key):
+def test_inclusion_proof_is_for_the_latest_matching_entry(database, log_key):
     for n in range(3):
         db.run(lambda s, a, n=n: log.append(s, a, "letters:letter:issued", "same", {"n": n}), ACTOR)
-    db.run(sign, ACTOR, key=key)
+    db.run(sign, ACTOR, key=log_key)
     assert json.loads(proof("letters:letter:issued", "same").extra)["payload"] == {"n": 2}
 
 
 @pytest.mark.variation
-def test_signing_an_unchanged_log_returns_the_same_checkpoint(database, key):
+def test_signing_an_unchanged_log_returns_the_same_checkpoint(database, log_key):
     db.run(add, ACTOR, count=3)
-    first = db.run(sign, ACTOR, key=key)
-    assert db.run(sign, system_actor(AT + timedelta(days=1)), key=key) == first
-    assert key.memory.read_text() == first.text
+    first = db.run(sign, ACTOR, key=log_key)
+    assert db.run(sign, system_actor(AT + timedelta(days=1)), key=log_key) == first
+    assert log_key.memory.read_text() == first.text
     db.run(add, ACTOR)
-    second = db.run(sign, ACTOR, key=key)
+    second = db.run(sign, ACTOR, key=log_key)
     assert second.size == 4
     assert db.read(lambda s, _a: log.get_latest_checkpoint(s), ACTOR) == second
-    assert check(key).is_intact
+    assert check(log_key).is_intact
 
 
-def test_an_empty_log_can_be_signed_and_grows_from_there(database, key):
-    assert db.run(sign, ACTOR, key=key).size == 0
+def test_an_empty_log_can_be_signed_and_grows_from_there(database, log_key):
+    assert db.run(sign, ACTOR, key=log_key).size == 0
     db.run(add, ACTOR, count=3)
-    assert db.run(sign, ACTOR, key=key).size == 3
-    assert check(key) == integrity.LogCheck(3, 2, ())
+    assert db.run(sign, ACTOR, key=log_key).size == 3
+    assert check(log_key) == integrity.LogCheck(3, 2, ())
 
 
-def test_checkpoint_excludes_entries_of_its_own_transaction(database, key):
+def test_checkpoint_excludes_entries_of_its_own_transaction(database, log_key):
     def append_and_sign(session, actor):
         add(session, actor)
-        return log.sign_checkpoint(session, actor, key)
+        return log.sign_checkpoint(session, actor, log_key)
 
     assert db.run(append_and_sign, ACTOR).size == 0
-    assert db.run(sign, ACTOR, key=key).size == 1
+    assert db.run(sign, ACTOR, key=log_key).size == 1
 
 
-def test_checkpoint_signed_after_a_crash_equals_the_one_saved_before(database, key):
+def test_checkpoint_signed_after_a_crash_equals_the_one_saved_before(database, log_key):
     db.run(add, ACTOR, count=3)
 
     def crash(session, actor):
-        log.sign_checkpoint(session, actor, key)
+        log.sign_checkpoint(session, actor, log_key)
         raise ZeroDivisionError
 
     with pytest.raises(ZeroDivisionError):
         db.run(crash, ACTOR)
-    saved_text = key.memory.read_text()
-    assert db.run(sign, ACTOR, key=key).text == saved_text
+    saved_text = log_key.memory.read_text()
+    assert db.run(sign, ACTOR, key=log_key).text == saved_text
 
 
 def run_startup_check(key):
     db.read(lambda session, _actor: log.require_consistent(session, key), ACTOR)
 
 
-def test_database_behind_or_forked_from_the_signed_checkpoint_is_rejected(database, key, tmp_path):
+def test_database_behind_or_forked_from_the_signed_checkpoint_is_rejected(database, log_key, tmp_path):
     db.run(add, ACTOR, count=5)
-    db.run(sign, ACTOR, key=key)
-    run_startup_check(key)
+    db.run(sign, ACTOR, key=log_key)
+    run_startup_check(log_key)
     old_copy = db.Database(f"sqlite:///{tmp_path / 'old.db'}")  # an old copy: no entries yet
     with old_copy.write.begin() as connection:
         db.Base.metadata.create_all(connection, tables=TABLES)
     db.set_database(old_copy)
     with pytest.raises(log.LogInconsistentError, match="has 0 entries, but a signed checkpoint covers 5"):
-        run_startup_check(key)
+        run_startup_check(log_key)
     db.run(add, ACTOR, count=5, start=50)  # same size, different history
     with pytest.raises(log.LogInconsistentError, match="does not match the signed checkpoint"):
-        run_startup_check(key)
+        run_startup_check(log_key)
     db.run(add, ACTOR, count=3)
     with pytest.raises(log.LogInconsistentError, match="does not match the signed checkpoint"):
-        db.run(sign, ACTOR, key=key)
+        db.run(sign, ACTOR, key=log_key)
     assert db.read(lambda s, _a: log.get_latest_checkpoint(s), ACTOR) is None
-    assert verify_checkpoint(key.memory.read_text(), key.verifier).size == 5
-    assert any("does not match the signed checkpoint" in str(p) for p in check(key).problems)
+    assert verify_checkpoint(log_key.memory.read_text(), log_key.verifier).size == 5
+    assert any("does not match the signed checkpoint" in str(p) for p in check(log_key).problems)
     old_copy.dispose()
 
 
@@ -252,14 +247,14 @@ def test_database_behind_or_forked_from_the_signed_checkpoint_is_rejected(databa
     ],
 )
 def test_log_checks_pass_during_concurrent_appends_and_signing(
-    database, key, monkeypatch, interrupted_function
+    database, log_key, monkeypatch, interrupted_function
 ):
     """Start-up, ``/readyz`` and ``portal doctor`` check the log while the portal is running."""
     original, checking_thread = pkgutil.resolve_name(interrupted_function), threading.current_thread()
 
     def append_and_sign():
         db.run(add, ACTOR)
-        db.run(sign, ACTOR, key=key)
+        db.run(sign, ACTOR, key=log_key)
 
     def interleaved(*args):
         if threading.current_thread() is checking_thread:
@@ -269,14 +264,14 @@ def test_log_checks_pass_during_concurrent_appends_and_signing(
 
     append_and_sign()
     monkeypatch.setattr(interrupted_function, interleaved)
-    run_startup_check(key)
-    assert check(key).problems == ()
+    run_startup_check(log_key)
+    assert check(log_key).problems == ()
 
 
-def test_signing_the_log_with_an_unknown_key_is_rejected(database, key, tmp_path):
+def test_signing_the_log_with_an_unknown_key_is_rejected(database, log_key, tmp_path):
     db.run(add, ACTOR)
-    db.run(sign, ACTOR, key=key)
-    other = load_or_make_signer(tmp_path / "other" / "log.key", key.origin)
+    db.run(sign, ACTOR, key=log_key)
+    other = load_or_make_signer(tmp_path / "other" / "log.key", log_key.origin)
     with pytest.raises(log.LogInconsistentError, match="log are missing from"):
         db.run(sign, ACTOR, key=other)
 
@@ -298,13 +293,13 @@ def test_signing_the_log_with_an_unknown_key_is_rejected(database, key, tmp_path
         ("UPDATE log_entry SET at = (SELECT at FROM log_entry WHERE position = 0) WHERE position = 3", "Entry 3 does not match its database row"),
     ],
 )  # fmt: skip
-def test_integrity_check_detects_tampering_with_log_tables(database, key, statement, problem):
+def test_integrity_check_detects_tampering_with_log_tables(database, log_key, statement, problem):
     for n in range(7):
         db.run(add, make_actor(Role.counsel, at=AT + timedelta(seconds=n)), start=n)
-    db.run(sign, ACTOR, key=key)
-    assert check(key) == integrity.LogCheck(7, 1, ())
+    db.run(sign, ACTOR, key=log_key)
+    assert check(log_key) == integrity.LogCheck(7, 1, ())
     forge(database, statement)
-    problems = [str(p) for p in check(key).problems]
+    problems = [str(p) for p in check(log_key).problems]
     assert any(problem in p for p in problems), problems
 
 

@@ -4,13 +4,14 @@ import threading
 import time
 from base64 import b64decode, b64encode
 from hashlib import sha256
-from http.server import BaseHTTPRequestHandler, HTTPServer
+from http.server import HTTPServer
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.asymmetric.mldsa import MLDSA44PrivateKey
 
 from portal.audit import merkle
 from portal.audit.signed_note import NoteError, Verifier, verify_checkpoint
+from tests.support.loopback import QuietHandler
 
 
 class FakeWitness:
@@ -30,7 +31,7 @@ class FakeWitness:
     def __enter__(self):
         outer = self
 
-        class Answer(BaseHTTPRequestHandler):
+        class Answer(QuietHandler):
             def do_POST(self):
                 assert self.path == "/add-checkpoint"
                 submission = self.rfile.read(int(self.headers["Content-Length"])).decode()
@@ -38,9 +39,6 @@ class FakeWitness:
                 self.send_response(status)
                 self.end_headers()
                 self.wfile.write(body.encode())
-
-            def log_message(self, *_):
-                pass
 
         self.server = HTTPServer(("127.0.0.1", 0), Answer)
         self.url = f"http://127.0.0.1:{self.server.server_port}"

@@ -14,7 +14,6 @@ from portal.members.models import Member
 from portal.people import member_merge
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.works.lists.service import delete_row, get_works_list, reopen_list
-from tests.support.app import create_test_app
 from tests.support.disclosure import HIDDEN, Campaign
 from tests.support.installations import MemoryFileStore
 from tests.support.scenario import CONSENTS
@@ -26,8 +25,8 @@ TEXT = f"{NAME} owns “{TITLE}”, and Company 2, Inc. does not."
 
 
 @pytest.fixture
-def case(tmp_path, database):
-    case = Campaign(create_test_app(tmp_path / "data"))
+def case(app):
+    case = Campaign(app)
     case.list_works(1, TITLE)
     return case
 

@@ -34,7 +34,6 @@ from tests.support.app import client_of, create_test_app
 from tests.support.correspondence.issued_letter import IssuedLetterFixture
 from tests.support.letters.finished_pdf import read_pages
 from tests.support.microsoft import use_microsoft
-from tests.support.notifications.relay import Relay
 from tests.support.scenario_snapshots import run_or_restore
 
 TO, CC = "legal@recipient.example", "counsel@firm.example"
@@ -132,15 +131,13 @@ def transport():
 
 
 @pytest.fixture
-def office(tmp_path, database, make_scenario, transport):
-    relay = Relay()
+def office(tmp_path, database, make_scenario, transport, relay):
     smtp = {"mail": relay.url, "mail_from": "portal@alliance.example"} if transport == "smtp" else {}
     app = create_test_app(tmp_path, **smtp)
     issued = run_or_restore(
         issue_with_exhibits, make_scenario(5, officers=1), app.extensions["rensho-installation"]
     )
-    yield Office(app, issued, relay)
-    relay.stop()
+    return Office(app, issued, relay)
 
 
 @pytest.mark.parametrize("transport", ["smtp", pytest.param("graph", marks=pytest.mark.variation)])

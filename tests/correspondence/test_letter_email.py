@@ -117,11 +117,9 @@ class Office:
 
 
 @pytest.fixture
-def office(tmp_path, database, make_scenario):
-    relay = Relay()
+def office(tmp_path, database, make_scenario, relay):
     app = create_test_app(tmp_path, mail=relay.url, mail_from="portal@alliance.example")
-    yield Office(app, issue_or_restore(make_scenario, app.extensions["rensho-installation"], 4), relay)
-    relay.stop()
+    return Office(app, issue_or_restore(make_scenario, app.extensions["rensho-installation"], 4), relay)
 
 
 @pytest.mark.integration

@@ -3,7 +3,6 @@
 import json
 from dataclasses import replace
 from datetime import timedelta
-from pathlib import Path
 
 import pytest
 from hypothesis import given
@@ -13,7 +12,6 @@ from portal import db
 from portal.core.errors import NotFound, ValidationError
 from portal.evidence import service as evidence
 from portal.evidence import takedown_formats, takedowns
-from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
 from portal.works.claim_rules import NOT_OURS
 from portal.works.claims.service import answer_claims, list_work_claims, settle_claims
@@ -113,11 +111,6 @@ def test_quoted_titles_are_extracted_without_duplicates():
 
 
 # --- from exhibits and works --------------------------------------------------------------------------
-
-
-@pytest.fixture
-def files(tmp_path: Path) -> FileStore:
-    return FileStore(FolderBackend(tmp_path / "files"))
 
 
 def add_exhibit(

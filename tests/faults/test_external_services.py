@@ -63,7 +63,7 @@ class Mail(ExternalService):
     def __init__(self, request):
         request.getfixturevalue("inbox")
         self.server = request.getfixturevalue("smtp")
-        self.upstream_port = urlsplit(self.server.url).port
+        self.upstream_port = self.server.port
 
     def start(self, port):
         self.url = f"smtps://localhost:{port}"
@@ -78,7 +78,7 @@ class Mail(ExternalService):
     def assert_recovers(self):
         use_backend(SmtpMailer(self.url))
         assert deliver_due(LATER) == 1
-        assert len(self.server.messages) == 1
+        assert len(self.server.envelopes) == 1
 
 
 class Webhook(ExternalService):

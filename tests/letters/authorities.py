@@ -6,7 +6,7 @@ The working timestamp authority is at the path ``tsa``. Faulty ones are at the p
 import threading
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import ThreadingHTTPServer
 
 from asn1crypto import keys as asn1_keys
 from asn1crypto import tsp
@@ -18,6 +18,8 @@ from cryptography.hazmat.primitives.serialization import Encoding, pkcs12
 from cryptography.x509 import ocsp
 from cryptography.x509.oid import AuthorityInformationAccessOID, ExtendedKeyUsageOID, NameOID
 from pyhanko.sign.timestamps import DummyTimeStamper
+
+from tests.support.loopback import QuietHandler
 
 SLOW = ("silent", "dripping")
 """The first never responds, and the second sends one byte at a time."""
@@ -53,16 +55,13 @@ class FakeAuthorities:
     def __enter__(self):
         outer = self
 
-        class Answer(BaseHTTPRequestHandler):
+        class Answer(QuietHandler):
             def do_POST(self):
                 outer._post(self, self.rfile.read(int(self.headers["Content-Length"])))
 
             def do_GET(self):
                 outer.requests.append(self.path)
                 send_http_response(self, "application/pkix-crl", outer.crl())
-
-            def log_message(self, *_):
-                pass
 
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), Answer)
         self.server.handle_error = lambda *_: None  # Ignore clients that disconnect.

@@ -24,8 +24,8 @@ from portal.signoffs.models import Round, Signoff
 from portal.signoffs.rounds import freezing
 from portal.signoffs.rounds.closing import cancel_round, close_round, close_round_if_due
 from portal.signoffs.rounds.queries import build_round_view
-from tests.support.databases import ON_POSTGRES
-from tests.support.races import _postgres_database, run_concurrently
+from tests.support.databases import ON_POSTGRES, copy_postgres_template, use_database
+from tests.support.races import run_concurrently
 from tests.support.scenario import DEADLINE
 from tests.support.tiers import PATIENCE, SOAK
 
@@ -426,9 +426,7 @@ def test_last_second_race_is_consistent_only_with_round_lock(database, make_scen
 @pytest.mark.integration
 def test_withdrawal_and_freeze_both_succeed_if_lock_is_removed(make_scenario, request, monkeypatch):
     """Show that the lock is needed: on PostgreSQL, it keeps the tally valid until the commit."""
-    request.getfixturevalue("postgres_cluster")
-    database = _postgres_database(request)
-    try:
+    with use_database(copy_postgres_template(request)):
         scenario = make_scenario(3)
         scenario.open("unanimity")
         scenario.carry()
@@ -449,9 +447,6 @@ def test_withdrawal_and_freeze_both_succeed_if_lock_is_removed(make_scenario, re
             monkeypatch.setattr(module.db, "lock_row", unlocked)
         results = run_concurrently(scenario.freeze, lambda: scenario.withdraw(0, key=new_id()))
         assert not any(isinstance(result, Exception) for result in results), results
-    finally:
-        db.set_database(None)
-        database.dispose()
 
 
 def test_signoff_sequence_and_key_are_unique_per_round_and_member(database):

@@ -45,8 +45,7 @@ class Actors:
 def create_actors() -> Actors:
     member_actors = [make_actor(Role.signatory, Role.manager, member_id=new_id(), at=AT) for _ in range(2)]
     actors = Actors(make_actor(Role.case_manager, at=AT), *member_actors)
-
-    def insert_rows(session, _actor):
+    with db.transaction() as session:
         for actor in (actors.staff, *member_actors):
             insert(
                 session,
@@ -55,29 +54,20 @@ def create_actors() -> Actors:
                 email=f"{actor.person_id}@member.example",
                 language="en",
             )
-            if actor.member_id:
-                insert(session, "member", id=actor.member_id, names={"en": "Mizuki", "ja": "水城"})
-                insert(
-                    session,
-                    "seat",
-                    person_id=actor.person_id,
-                    member_id=actor.member_id,
-                    roles=["manager"],
-                    title={},
-                )
-
-    db.run(insert_rows, actors.staff)
+        for actor in member_actors:
+            insert(session, "member", id=actor.member_id, names={"en": "Mizuki", "ja": "水城"})
+            insert(session, "seat", person_id=actor.person_id, member_id=actor.member_id, roles=["manager"])
     return actors
 
 
 def change_recipient(actor, campaign_id, **details):
     """Replace some of the details of the campaign's addressee."""
-    old = db.read(campaigns.get_campaign, actor, campaign_id)
+    db.run(update_addressee, actor, campaign_id, **details)
+
+
+def update_addressee(session, actor, campaign_id, **details):
+    old = campaigns.get_campaign(session, actor, campaign_id)
     unchanged = {"title": old.title, "summary": old.summary, "order_rule": old.order_rule}
-    db.run(
-        campaigns.update_campaign,
-        actor,
-        campaign_id=campaign_id,
-        addressee={**old.addressee, **details},
-        **unchanged,
+    campaigns.update_campaign(
+        session, actor, campaign_id=old.id, addressee={**old.addressee, **details}, **unchanged
     )

@@ -6,14 +6,13 @@ from pathlib import Path
 import pytest
 
 from portal import db
-from portal.core.actor import system_actor
 from portal.drafting import service as drafting
 from portal.drafting.composition.brief import brief_from_toml
 from portal.drafting.wizard import examples
 from portal.evidence import service as evidence
 from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
-from portal.members.registry.service import set_association
+from tests.support.factories import create_association
 from tests.support.works.sample_lists import AT
 
 
@@ -38,15 +37,7 @@ def add(scenario, files, actor=None, **changes):
 
 def compose(scenario, change=lambda brief: brief):
     """Create a letter from the example brief, which describes four exhibits."""
-
-    def write(session, actor):
-        names = {"en": "Fictional Content Alliance", "ja": "架空コンテンツ連合会"}
-        set_association(
-            session, system_actor(actor.at), names=names, code="FCA", address={}, contact="a@alliance.example"
-        )
-        brief = change(
-            brief_from_toml(examples.load_example_brief("brief.toml", datetime.now(UTC).date()).encode())
-        )
-        return drafting.create_letter(session, actor, campaign_id=scenario.campaign_id, brief=brief)
-
-    return db.run(write, scenario.staff)
+    create_association()
+    text = examples.load_example_brief("brief.toml", datetime.now(UTC).date())
+    brief = change(brief_from_toml(text.encode()))
+    return db.run(drafting.create_letter, scenario.staff, campaign_id=scenario.campaign_id, brief=brief)

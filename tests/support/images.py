@@ -12,9 +12,8 @@ def make_image(mode="RGB", size=(300, 200), kind="PNG", **options):
 
 
 def make_png(colour):
-    out = io.BytesIO()
-    Image.new("RGB", (90, 30), colour).save(out, "PNG")
-    return out.getvalue()
+    """Return an image for a letterhead, a signature or a chart."""
+    return make_image(size=(90, 30), colour=colour)
 
 
 def png(width: int, height: int, *, mode: str = "P", first: int = 0, **options) -> bytes:

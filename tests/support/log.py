@@ -86,5 +86,5 @@ def served(app: Flask, database: db.Database) -> Iterator[tuple[str, bytes]]:
 
 
 @pytest.fixture
-def receipt_key(tmp_path):
+def log_key(tmp_path):
     return load_or_make_signer(tmp_path / "keys" / "log.key", "log.association.example")

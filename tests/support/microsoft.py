@@ -43,6 +43,7 @@ from werkzeug.utils import redirect
 
 from portal.core.ids import new_id
 from portal.lib.http_client import EgressPolicy
+from tests.support.loopback import serving
 
 MAX_REQUEST_BYTES = 4 * 1024 * 1024
 _OPENID_SCOPES = {"openid", "profile", "email", "offline_access"}
@@ -153,13 +154,11 @@ class MicrosoftMock:
     def running(self) -> Iterator[MicrosoftMock]:
         server = make_server("127.0.0.1", 0, self._serve, threaded=True, request_handler=_QuietHandler)
         self.url = f"http://127.0.0.1:{server.server_port}"
-        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
-        try:
-            yield self
-        finally:
-            self._stopped.set()
-            server.shutdown()
-            server.server_close()
+        with serving(server):
+            try:
+                yield self
+            finally:
+                self._stopped.set()
 
     def sign_in(self, sign_in_url: str, *, accept: bool = True) -> str:
         """Press Accept or Cancel without a browser, and return the URL that the user is sent back to."""

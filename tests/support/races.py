@@ -13,32 +13,29 @@ from portal.core.errors import PortalError
 from tests.support.tiers import PATIENCE
 
 
-def run_concurrently(*jobs):
-    """Start the jobs together in threads. Return each one's result, or the `PortalError` that it raised."""
-    barrier, results = threading.Barrier(len(jobs)), [None] * len(jobs)
+def run_concurrently(*calls, sabotaged=False):
+    """Start the calls together in threads. Return each one's result, or the `PortalError` that it raised.
 
-    def work(index, job):
-        barrier.wait(PATIENCE)
+    Any other exception fails the test, unless the database was deliberately *sabotaged*.
+    """
+    results, start = [None] * len(calls), threading.Barrier(len(calls))
+
+    def run(index, call):
+        start.wait(PATIENCE)
         try:
-            results[index] = job()
-        except PortalError as error:
+            results[index] = call()
+        except Exception as error:  # Kept for the assertion below.
             results[index] = error
 
-    threads = [threading.Thread(target=work, args=pair) for pair in enumerate(jobs)]
+    threads = [threading.Thread(target=run, args=pair) for pair in enumerate(calls)]
     for thread in threads:
         thread.start()
     for thread in threads:
-        thread.join(60)
-    assert None not in results
+        thread.join(120)
+        assert not thread.is_alive()
+    errors = [result for result in results if isinstance(result, Exception)]
+    assert sabotaged or all(isinstance(error, PortalError) for error in errors), errors
     return results
-
-
-def _postgres_database(request):
-    from tests.support.databases import copy_postgres_template
-
-    database = copy_postgres_template(request)
-    db.set_database(database)
-    return database
 
 
 # Seconds to wait for the other threads when no lock can block them. Long enough for a busy machine.
@@ -94,39 +91,9 @@ class Meeting:
             event.remove(Session, "before_flush", self.wait)
 
 
-def together(*calls, sabotaged=False):
-    """Run the calls concurrently, and return each one's result or PortalError.
-
-    Any other exception fails the test, unless the database was deliberately *sabotaged*.
-    """
-    results = [None] * len(calls)
-    start = threading.Barrier(len(calls))
-
-    def run(index, call):
-        start.wait()
-        try:
-            results[index] = call()
-        except PortalError as rejection:
-            results[index] = rejection
-        except Exception as error:  # kept for the assertion below
-            results[index] = error
-
-    threads = [threading.Thread(target=run, args=(index, call)) for index, call in enumerate(calls)]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join(120)
-        assert not thread.is_alive()
-    unexpected = [
-        result for result in results if isinstance(result, Exception) and not isinstance(result, PortalError)
-    ]
-    assert sabotaged or not unexpected, unexpected
-    return results
-
-
 def run_in_race(*calls):
     """Run *calls* concurrently, assert that they were serialized, and return their results or errors."""
     with Meeting(len(calls)).held() as meeting:
-        results = together(*calls)
+        results = run_concurrently(*calls)
     assert meeting.met == 0, "both had decided before either wrote"
     return results

@@ -9,6 +9,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.db import Base, Instant, Json
 
@@ -82,3 +83,20 @@ def execute(statement) -> None:
 
 def update(model: type, *where, **values: Any) -> None:
     execute(sa.update(model).where(*where).values(**values))
+
+
+def insert_actors(*actors: Actor, **person: Any) -> None:
+    """Insert the person and the member that each actor refers to."""
+    with db.transaction() as session:
+        for actor in actors:
+            insert(session, "person", id=actor.person_id, **person)
+            if actor.member_id:
+                insert(session, "member", id=actor.member_id, names={"en": f"Member {actor.member_id[-4:]}"})
+
+
+def insert_campaign(campaign_id: str, states: Mapping[str, str], **values: Any) -> None:
+    """Insert a campaign, in which the members that *states* names take part."""
+    with db.transaction() as session:
+        insert(session, "campaign", id=campaign_id, addressee={"names": {"en": "X"}}, **values)
+        for member_id, state in states.items():
+            insert(session, "participation", campaign_id=campaign_id, member_id=member_id, state=state)

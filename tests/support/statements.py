@@ -11,27 +11,16 @@ from portal import db
 
 
 @contextmanager
-def record_statements() -> Iterator[list[str]]:
+def record_statements(engine=sa.Engine) -> Iterator[list[str]]:
     executed: list[str] = []
-
-    def record(_connection, _cursor, statement, *_rest) -> None:
-        executed.append(statement)
-
-    sa.event.listen(sa.Engine, "before_cursor_execute", record)
-    yield executed
-    sa.event.remove(sa.Engine, "before_cursor_execute", record)
+    with _before_statements(lambda _connection, _cursor, statement, *_: executed.append(statement), engine):
+        yield executed
 
 
 def count_statements(client, url: str) -> int:
-    count: list[int] = []
-
-    def record(*_args) -> None:
-        count.append(1)
-
-    sa.event.listen(db.get_database().read, "before_cursor_execute", record)
-    assert client.get(url).status_code == 200
-    sa.event.remove(db.get_database().read, "before_cursor_execute", record)
-    return len(count)
+    with record_statements(db.get_database().read) as executed:
+        assert client.get(url).status_code == 200
+    return len(executed)
 
 
 @contextmanager
@@ -46,11 +35,8 @@ def assert_no_statements_while_rendering() -> Iterator[None]:
                 callers.add(f"{template.name}:{template.get_corresponding_lineno(line)}")
                 return
 
-    sa.event.listen(sa.Engine, "before_cursor_execute", record)
-    try:
+    with _before_statements(record):
         yield
-    finally:
-        sa.event.remove(sa.Engine, "before_cursor_execute", record)
     assert not callers, f"Templates ran SQL statements: {', '.join(sorted(callers))}"
 
 
@@ -80,3 +66,12 @@ def record_locks():
     with mock.patch.object(db, "lock_row", wraps=db.lock_row) as lock_row:
         yield tables
     tables.extend(call.args[1].__tablename__ for call in lock_row.call_args_list)
+
+
+@contextmanager
+def _before_statements(listener, engine=sa.Engine) -> Iterator[None]:
+    sa.event.listen(engine, "before_cursor_execute", listener)
+    try:
+        yield
+    finally:
+        sa.event.remove(engine, "before_cursor_execute", listener)

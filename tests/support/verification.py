@@ -75,13 +75,7 @@ def verify_in_sandbox(path, proof, **more):
 
 
 def verify_with_new_proof(data, projection, schedule):
-    return verify_bytes(
-        data,
-        certificate_pem=get_test_sealer().pem(),
-        log_vkey=LOG.verifier.vkey,
-        proof_text=make_log_proof(make_log_entry(data, projection, schedule)),
-        render=render_stub_pdf,
-    )
+    return verify(data, make_log_proof(make_log_entry(data, projection, schedule)))
 
 
 def change_rendering(monkeypatch):

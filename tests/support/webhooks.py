@@ -2,11 +2,10 @@
 
 import base64
 import hmac
-import threading
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import ThreadingHTTPServer
 
 import pytest
 
@@ -16,7 +15,8 @@ from portal.audit import log
 from portal.core.actor import Actor, system_actor
 from portal.core.permissions import Role
 from tests.support.actors import make_actor
-from tests.support.rows import insert
+from tests.support.loopback import QuietHandler, serving
+from tests.support.rows import insert_actors
 
 KEY = "k" * 32
 SYSTEM = system_actor(datetime(2026, 11, 21, 3, 4, 5, tzinfo=UTC))
@@ -38,7 +38,7 @@ class Receiver(ThreadingHTTPServer):
         return f"http://127.0.0.1:{self.server_port}/hook?x=1"
 
 
-class _Handler(BaseHTTPRequestHandler):
+class _Handler(QuietHandler):
     server: Receiver
 
     def do_POST(self) -> None:
@@ -51,18 +51,11 @@ class _Handler(BaseHTTPRequestHandler):
             self.send_header("Location", f"http://127.0.0.1:{self.server.server_port}/elsewhere")
         self.end_headers()
 
-    def log_message(self, *_: object) -> None:
-        pass
-
 
 @pytest.fixture
 def receiver() -> Iterator[Receiver]:
-    with Receiver() as server:
-        thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02})
-        thread.start()
+    with serving(Receiver()) as server:
         yield server
-        server.shutdown()
-        thread.join(5)
 
 
 def accepts(secret: str, headers: dict[str, str], body: bytes, now: datetime) -> bool:
@@ -83,15 +76,10 @@ def actor_with(role: Role = Role.administrator, **kw) -> Actor:
     return make_actor(role, at=SYSTEM.at, **kw)
 
 
-def insert_person(session, actor: Actor) -> None:
-    """Insert the actor's person row, which a foreign key requires."""
-    insert(session, "person", id=actor.person_id)
-
-
 def registered(url: str, *kinds: str) -> str:
     """Register an endpoint for the log entry *kinds*, and return its signing secret."""
     admin = actor_with()
-    db.run(insert_person, admin)
+    insert_actors(admin)
     return db.run(webhooks.register_endpoint, admin, url=url, kinds=kinds, secret_key=KEY, loopback=True)
 
 

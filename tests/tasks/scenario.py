@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Actor, system_actor
+from portal.core.actor import Actor
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Role
@@ -17,7 +17,7 @@ from portal.tasks.completion import NOTIFY_JOB
 from portal.tasks.dto import NextLink, ProgressUnit, TaskFile, TaskStep, TaskView
 from portal.tasks.runner import TaskResult, make_notify_handler, make_run_handler
 from tests.support.actors import make_actor
-from tests.support.rows import insert
+from tests.support.rows import insert_actors
 
 AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 
@@ -78,23 +78,9 @@ def make_task_scenario(files: FileStore) -> TaskScenario:
     members = [new_id(), new_id()]
     owner, colleague = (make_actor(Role.contributor, member_id=members[0], at=AT) for _ in range(2))
     other, staff = make_actor(Role.contributor, member_id=members[1], at=AT), make_actor(Role.auditor, at=AT)
-
-    def insert_rows(session, _actor) -> None:
-        for number, actor in enumerate((owner, colleague, other, staff)):
-            insert(
-                session,
-                "person",
-                id=actor.person_id,
-                name=actor.person_name,
-                email=f"p{number}@member.example",
-                email_key=f"p{number}@member.example",
-                language="ja" if number == 2 else "en",
-                disabled_at=None,
-            )
-        for member in members:
-            insert(session, "member", id=member, names={"en": f"Member {member[-4:]}"})
-
-    db.run(insert_rows, system_actor(AT))
+    for number, actor in enumerate((owner, colleague, other, staff)):
+        email, language = f"p{number}@member.example", "ja" if actor is other else "en"
+        insert_actors(actor, name=actor.person_name, email=email, email_key=email, language=language)
     return TaskScenario(owner, colleague, other, staff, files)
 
 

@@ -6,7 +6,6 @@ import threading
 from datetime import UTC, datetime, timedelta, timezone
 
 import pytest
-from flask import Flask
 from sqlalchemy.dialects import postgresql, sqlite
 from werkzeug.datastructures import MultiDict
 
@@ -30,23 +29,18 @@ from tests.support.works.sample_lists import make_works_scenario
 HUGE = str(10**30)
 
 
-@pytest.fixture
-def minimal_app(database, tmp_path) -> Flask:
-    return create_test_app(tmp_path / "data")
-
-
-def test_busy_database_returns_503_page_with_retry_after(minimal_app, monkeypatch):
+def test_busy_database_returns_503_page_with_retry_after(app, monkeypatch):
     def busy(*_args, **_kw):
         raise DatabaseBusyError
 
     read = db.read
     monkeypatch.setattr(db, "read", busy)
-    response = minimal_app.test_client().get("/sign-in")
+    response = app.test_client().get("/sign-in")
     assert (response.status_code, response.headers["Retry-After"]) == (503, "10")
     assert "The portal is busy. Nothing was changed." in response.text
     monkeypatch.setattr(db, "read", read)
     monkeypatch.setattr("portal.identity.views.login.render_template", busy)
-    response = minimal_app.test_client().get("/sign-in")
+    response = app.test_client().get("/sign-in")
     assert (response.status_code, response.headers["Retry-After"]) == (503, "10")
     html_checks.page(response.text)
     assert "The portal is busy. Nothing was changed." in response.text
@@ -72,8 +66,8 @@ def test_busy_database_returns_503_page_with_retry_after(minimal_app, monkeypatc
         ("", 400),
     ],
 )
-def test_local_portal_accepts_only_loopback_host_headers(minimal_app, host, status):
-    response = minimal_app.test_client().get("/inbox?moved=1", headers={"Host": host})
+def test_local_portal_accepts_only_loopback_host_headers(app, host, status):
+    response = app.test_client().get("/inbox?moved=1", headers={"Host": host})
     assert response.status_code == status
     html_checks.page(response.text)
     assert ("available only at http://localhost:8000" in response.text) == (status == 400)
@@ -94,16 +88,16 @@ def test_public_portal_accepts_only_its_host_except_for_health_check(database, t
 
 
 @pytest.mark.parametrize("path", ["/verify/a%00b", "/verify?reference=%00", "/verify?%00=1", "/%00"])
-def test_nul_in_url_is_rejected(minimal_app, path):
-    response = minimal_app.test_client().get(path)
+def test_nul_in_url_is_rejected(app, path):
+    response = app.test_client().get(path)
     assert response.status_code == 400
     html_checks.page(response.text)
 
 
 @pytest.mark.variation
 @pytest.mark.asvs("2.2.1")
-def test_nul_in_form_is_rejected(minimal_app):
-    client = minimal_app.test_client()
+def test_nul_in_form_is_rejected(app):
+    client = app.test_client()
     for fields in ({"email": "a\x00@b.example"}, {"a\x00": "b"}):
         assert client.post("/sign-in", data=fields).status_code == 400
         assert "This form has expired" not in client.post("/sign-in", data=fields).text
@@ -111,8 +105,8 @@ def test_nul_in_form_is_rejected(minimal_app):
 
 @pytest.mark.parametrize("path", ["/log?before=" + HUGE, "/log?before=-1", "/log?before=x", "/log?before=0"])
 @pytest.mark.asvs("1.4.2")
-def test_log_page_tolerates_any_before_parameter(minimal_app, path):
-    assert minimal_app.test_client().get(path).status_code == 200
+def test_log_page_tolerates_any_before_parameter(app, path):
+    assert app.test_client().get(path).status_code == 200
 
 
 def test_huge_or_invalid_page_and_row_numbers_cause_no_server_error(app):
@@ -130,8 +124,8 @@ def test_huge_or_invalid_page_and_row_numbers_cause_no_server_error(app):
     ("text", "number"),
     [("7", 7), ("100", 100), ("101", 1), ("0", 1), ("-7", 1), ("٣", 1), ("1e2", 1), ("", 1), (HUGE, 1)],
 )
-def test_invalid_integer_parameter_falls_back_to_default(minimal_app, text, number):
-    with minimal_app.test_request_context("/", query_string={"page": text}):
+def test_invalid_integer_parameter_falls_back_to_default(app, text, number):
+    with app.test_request_context("/", query_string={"page": text}):
         assert get_int_parameter("page", 1, most=100) == number
 
 
@@ -156,8 +150,8 @@ def test_invalid_integer_parameter_falls_back_to_default(minimal_app, text, numb
     ],
 )
 @pytest.mark.asvs("2.2.1", "2.2.2")
-def test_date_fields_accept_only_years_1990_to_2100(minimal_app, form, value, accepted):
-    with minimal_app.test_request_context("/", method="POST"):
+def test_date_fields_accept_only_years_1990_to_2100(app, form, value, accepted):
+    with app.test_request_context("/", method="POST"):
         name = next(n for n in ("captured_at", "deadline", "at", "received_at") if hasattr(form, n))
         bound_form = form(MultiDict({name: value}), meta={"csrf": False})
         bound_form.validate()
@@ -232,7 +226,7 @@ def test_withdrawal_form_keeps_reason_when_step_up_is_required(app_and_letter):
 
 
 @pytest.mark.both_databases
-def test_concurrent_verification_upload_gets_503(minimal_app, monkeypatch):
+def test_concurrent_verification_upload_gets_503(app, monkeypatch):
     started, finish, concurrency = threading.Semaphore(0), threading.Event(), []
     running = []
 
@@ -254,7 +248,7 @@ def test_concurrent_verification_upload_gets_503(minimal_app, monkeypatch):
     thread = threading.Thread(target=first_upload)
     thread.start()
     assert started.acquire(timeout=PATIENCE)
-    client = minimal_app.test_client()
+    client = app.test_client()
     token = read_token(client.get("/verify").text)
     response = client.post("/verify", data={"csrf_token": token, "file": (io.BytesIO(b"two"), "two.pdf")})
     assert response.status_code == 503
@@ -267,8 +261,8 @@ def test_concurrent_verification_upload_gets_503(minimal_app, monkeypatch):
     assert concurrency == [1, 1]
 
 
-def test_public_forms_are_small_unless_they_carry_an_interrupted_form(minimal_app):
-    client = minimal_app.test_client()
+def test_public_forms_are_small_unless_they_carry_an_interrupted_form(app):
+    client = app.test_client()
     token = read_token(client.get("/verify").text)
     assert client.post("/language", data={"csrf_token": token, "text": "あ" * 20_000}).status_code == 303
     large = {"csrf_token": token, "kept": "a" * 300_000}
@@ -281,13 +275,13 @@ def test_public_forms_are_small_unless_they_carry_an_interrupted_form(minimal_ap
 
 
 @pytest.mark.variation
-def test_public_verification_upload_has_lower_size_limit(minimal_app, monkeypatch):
-    monkeypatch.setattr(minimal_app.view_functions["letters.verify"], "most_bytes", 100_000)
-    client = minimal_app.test_client()
+def test_public_verification_upload_has_lower_size_limit(app, monkeypatch):
+    monkeypatch.setattr(app.view_functions["letters.verify"], "most_bytes", 100_000)
+    client = app.test_client()
     token = read_token(client.get("/verify").text)
     large = {"csrf_token": token, "file": (io.BytesIO(b"x" * 200_000), "a.pdf")}
     response = client.post("/verify", data=large)
     assert response.status_code == 413
     html_checks.page(response.text)
     assert letter_views.verify.most_bytes is not None
-    assert minimal_app.config["MAX_CONTENT_LENGTH"] > verification.MAX_UPLOAD
+    assert app.config["MAX_CONTENT_LENGTH"] > verification.MAX_UPLOAD

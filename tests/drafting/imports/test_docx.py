@@ -16,11 +16,9 @@ from portal.drafting.imports.docx import read_docx
 from portal.drafting.imports.reader import import_file
 from portal.drafting.imports.symbols import decode_symbols
 from portal.drafting.tracked_requests import list_requests
-from tests.support.app import create_test_app
 from tests.support.drafting.letters import export_to_word, to_source
 from tests.support.drafting.word_editor import read_part, repack_docx
 from tests.support.drafting.word_files import EXPORT, make_file
-from tests.support.scenarios.office import restore_office
 
 
 def run(text, properties=""):
@@ -64,12 +62,6 @@ def import_body(body):
     losses = {notice.loss.value: notice.examples for notice in imported.notices}
     assert "Harbour fees" in losses.pop("header")[0]
     return to_source(imported).removeprefix("#  {.unprinted}\n"), losses
-
-
-@pytest.fixture
-def office(tmp_path, sqlite_database):
-    create_test_app(tmp_path / "data")
-    return restore_office()
 
 
 def paragraphs(*texts, properties=""):

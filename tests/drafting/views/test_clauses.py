@@ -6,7 +6,7 @@ from flask import Flask
 from portal.core.permissions import Role
 from portal.drafting.composition.clauses import ClauseStatus
 from portal.drafting.filters import STATE_LABELS, get_first_sentence
-from tests.support.app import client_with_new_seat
+from tests.support.app import client_of
 from tests.support.client import submit
 from tests.support.factories import add_user
 from tests.support.html_checks import page, text_of
@@ -32,8 +32,8 @@ def rows(html: str) -> list[str]:
 
 
 def test_editing_released_clause_requires_new_review(app: Flask) -> None:
-    staff = client_with_new_seat(app, add_user(Role.case_manager, name="Fumi Example", language="en"))
-    counsel = client_with_new_seat(app, add_user(Role.counsel, name="Nori Example", language="en"))
+    staff = client_of(app, add_user(Role.case_manager, name="Fumi Example", language="en"))
+    counsel = client_of(app, add_user(Role.counsel, name="Nori Example", language="en"))
     response = submit(staff, "/clauses/new", **CLAUSE_FORM)
     assert response.status_code == 303
     response = staff.get("/clauses/uk-voice")
@@ -68,7 +68,7 @@ def test_editing_released_clause_requires_new_review(app: Flask) -> None:
 
 
 def test_clause_list_filters_by_jurisdiction_purpose_state_and_text(app: Flask) -> None:
-    staff = client_with_new_seat(app, add_user(Role.auditor, name="Fumi Example", language="en"))
+    staff = client_of(app, add_user(Role.auditor, name="Fumi Example", language="en"))
     index = staff.get("/clauses").text
     assert len(rows(index)) < 20
     assert "/clauses?purpose=law&amp;under=uk" in index
@@ -84,7 +84,7 @@ def test_clause_list_filters_by_jurisdiction_purpose_state_and_text(app: Flask) 
 
 
 def test_invalid_clause_form_keeps_entered_values(app: Flask) -> None:
-    staff = client_with_new_seat(app, add_user(Role.case_manager, name="Fumi Example", language="en"))
+    staff = client_of(app, add_user(Role.case_manager, name="Fumi Example", language="en"))
     response = submit(staff, "/clauses/new", **CLAUSE_FORM | {"text_en": "The {members} generally."})
     assert response.status_code == 422
     assert "{members}" in response.text
@@ -106,7 +106,7 @@ def test_first_sentence_of_clause_is_extracted_without_markup(text: str, first: 
 
 
 def test_clause_edit_form_is_prefilled_with_latest_version(app: Flask) -> None:
-    staff = client_with_new_seat(app, add_user(Role.case_manager, name="Fumi Example", language="en"))
+    staff = client_of(app, add_user(Role.case_manager, name="Fumi Example", language="en"))
     root = page(staff.get("/clauses/uk-territory/edit").text)
     texts = {textarea.get("name"): "".join(textarea.itertext()).strip() for textarea in root.iter("textarea")}
     assert texts["text_en"].startswith("The 1988 Act applies")
@@ -116,7 +116,7 @@ def test_clause_edit_form_is_prefilled_with_latest_version(app: Flask) -> None:
 
 @pytest.mark.variation
 def test_only_counsel_review_gives_clause_reviewed_status(app: Flask) -> None:
-    counsel = client_with_new_seat(app, add_user(Role.counsel, name="Nori Example", language="en"))
+    counsel = client_of(app, add_user(Role.counsel, name="Nori Example", language="en"))
     list_html = counsel.get("/clauses?sort=purpose").text
     assert "drafted by AI and supplied without legal review" in list_html
     assert not any("Reviewed by counsel" in row for row in rows(list_html))

@@ -46,7 +46,7 @@ def user(database):
 
 
 @pytest.fixture
-def browser(app):
+def browser(app, user):
     return AccountBrowser(app)
 
 

@@ -411,9 +411,9 @@ def test_standard_compliant_provider_variations_are_accepted(world: SsoWorld, ca
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V6.8.2", "V9.1.1", "V9.1.2", "V9.1.3", "V9.2.1", "V9.2.2", "V9.2.3", "V10.5.1", "V10.5.4")
 @_cases_by_reason(INVALID_TOKENS)
-def test_invalid_id_token_is_rejected(sqlite_world: SsoWorld, case: str) -> None:
-    reason, sqlite_world.server.faults = INVALID_TOKENS[case]
-    assert_rejected(sqlite_world, reason, sqlite_world.sign_in)
+def test_invalid_id_token_is_rejected(world: SsoWorld, case: str) -> None:
+    reason, world.server.faults = INVALID_TOKENS[case]
+    assert_rejected(world, reason, world.sign_in)
 
 
 @pytest.mark.integration
@@ -421,22 +421,22 @@ def test_invalid_id_token_is_rejected(sqlite_world: SsoWorld, case: str) -> None
 @pytest.mark.asvs("V10.5.3")
 @cases(FAULTY_PROVIDERS)
 def test_faulty_provider_is_rejected_without_following_redirects(
-    sqlite_world: SsoWorld, case: str, monkeypatch
+    world: SsoWorld, case: str, monkeypatch
 ) -> None:
-    reason, sqlite_world.server.faults = FAULTY_PROVIDERS[case]
-    if sqlite_world.server.faults.slow:
+    reason, world.server.faults = FAULTY_PROVIDERS[case]
+    if world.server.faults.slow:
         monkeypatch.setattr(discovery, "REQUEST_TIMEOUT", 0.5)
-    assert_rejected(sqlite_world, reason, sqlite_world.sign_in)
-    assert not [path for path in sqlite_world.server.requested_paths if "/elsewhere" in path]
+    assert_rejected(world, reason, world.sign_in)
+    assert not [path for path in world.server.requested_paths if "/elsewhere" in path]
 
 
 @pytest.mark.integration
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V10.1.2", "V10.2.1", "V10.2.2")
 @cases(INVALID_CALLBACKS)
-def test_invalid_sso_callback_parameters_are_rejected(sqlite_world: SsoWorld, case: str) -> None:
-    reason, sqlite_world.server.faults = INVALID_CALLBACKS[case]
-    assert_rejected(sqlite_world, reason, sqlite_world.sign_in)
+def test_invalid_sso_callback_parameters_are_rejected(world: SsoWorld, case: str) -> None:
+    reason, world.server.faults = INVALID_CALLBACKS[case]
+    assert_rejected(world, reason, world.sign_in)
 
 
 @pytest.mark.hostile("oidc")

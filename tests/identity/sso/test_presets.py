@@ -51,9 +51,9 @@ def list_problems(world: SsoWorld) -> str:
 @pytest.mark.variation
 @pytest.mark.parametrize("kind", VENDORS)
 def test_vendor_preset_handles_invitation_sign_in_linking_and_reauthentication(
-    sqlite_world, use_vendor, kind
+    world, use_vendor, kind
 ) -> None:
-    world, vendor = sqlite_world, use_vendor(sqlite_world, kind)
+    vendor = use_vendor(world, kind)
     result = probe(world)
     assert (result.problems, result.metadata.preset) == ((), VENDORS[kind])
     assert VENDORS[kind].account_check in result.unconfirmed
@@ -71,10 +71,10 @@ def test_vendor_preset_handles_invitation_sign_in_linking_and_reauthentication(
 
 
 @pytest.mark.parametrize("value", ["1", "true"])
-def test_entra_may_send_its_verification_claim_as_a_string(sqlite_world, use_vendor, value) -> None:
-    vendor = use_vendor(sqlite_world, Entra)
+def test_entra_may_send_its_verification_claim_as_a_string(world, use_vendor, value) -> None:
+    vendor = use_vendor(world, Entra)
     vendor.overrides = {"xms_edov": value}
-    assert accept(sqlite_world, vendor).accepted
+    assert accept(world, vendor).accepted
 
 
 @pytest.mark.variation
@@ -92,11 +92,11 @@ def test_entra_may_send_its_verification_claim_as_a_string(sqlite_world, use_ven
         (Google, {"hd": "hoshi.example"}, "hosted-domain"),
     ],
 )
-def test_invitation_with_bad_claims_creates_nothing(sqlite_world, use_vendor, kind, claims, reason) -> None:
-    vendor = use_vendor(sqlite_world, kind)
+def test_invitation_with_bad_claims_creates_nothing(world, use_vendor, kind, claims, reason) -> None:
+    vendor = use_vendor(world, kind)
     vendor.overrides = claims
-    assert_rejected(reason, accept, sqlite_world, vendor)
-    assert count_sign_in_rows() == sqlite_world.before
+    assert_rejected(reason, accept, world, vendor)
+    assert count_sign_in_rows() == world.before
 
 
 @pytest.mark.variation
@@ -108,33 +108,31 @@ def test_invitation_with_bad_claims_creates_nothing(sqlite_world, use_vendor, ki
         ({"email": "another@mizuki.example"}, "email-other"),
     ],
 )
-def test_okta_userinfo_must_verify_the_same_user_and_address(
-    sqlite_world, use_vendor, userinfo, reason
-) -> None:
-    vendor = use_vendor(sqlite_world, Okta)
-    sqlite_world.server.faults.userinfo = lambda _default: {**vendor.userinfo(), **userinfo}
-    assert_rejected(reason, accept, sqlite_world, vendor)
+def test_okta_userinfo_must_verify_the_same_user_and_address(world, use_vendor, userinfo, reason) -> None:
+    vendor = use_vendor(world, Okta)
+    world.server.faults.userinfo = lambda _default: {**vendor.userinfo(), **userinfo}
+    assert_rejected(reason, accept, world, vendor)
 
 
-def test_personal_google_account_can_neither_link_nor_sign_in(sqlite_world, use_vendor) -> None:
-    vendor = use_vendor(sqlite_world, Google)
-    vendor.overrides = {"iss": sqlite_world.server.issuer.removeprefix("http://")}
-    assert accept(sqlite_world, vendor).accepted
+def test_personal_google_account_can_neither_link_nor_sign_in(world, use_vendor) -> None:
+    vendor = use_vendor(world, Google)
+    vendor.overrides = {"iss": world.server.issuer.removeprefix("http://")}
+    assert accept(world, vendor).accepted
     vendor.overrides = {"hd": None}
-    assert_rejected("hosted-domain", sqlite_world.sign_in)
+    assert_rejected("hosted-domain", world.sign_in)
     vendor.subject = "aya"
-    assert_rejected("hosted-domain", sqlite_world.link, sqlite_world.aya)
+    assert_rejected("hosted-domain", world.link, world.aya)
 
 
-def test_google_max_age_is_enforced_and_fails_connection_test(sqlite_world, use_vendor) -> None:
-    vendor = use_vendor(sqlite_world, Google)
-    accept(sqlite_world, vendor)
-    assert parse_qs(urlsplit(sqlite_world.begin()).query)["hd"] == ["mizuki.example"]
-    sqlite_world.update("UPDATE oidc_provider SET max_age = 7200")
-    assert sqlite_world.sign_in().entered is not None
-    sqlite_world.update("UPDATE oidc_provider SET max_age = 600")
-    assert_rejected("auth-time", sqlite_world.sign_in)
-    assert "Google cannot ask" in list_problems(sqlite_world)
+def test_google_max_age_is_enforced_and_fails_connection_test(world, use_vendor) -> None:
+    vendor = use_vendor(world, Google)
+    accept(world, vendor)
+    assert parse_qs(urlsplit(world.begin()).query)["hd"] == ["mizuki.example"]
+    world.update("UPDATE oidc_provider SET max_age = 7200")
+    assert world.sign_in().entered is not None
+    world.update("UPDATE oidc_provider SET max_age = 600")
+    assert_rejected("auth-time", world.sign_in)
+    assert "Google cannot ask" in list_problems(world)
 
 
 def test_google_user_is_offered_another_way_to_confirm_identity(sso_portal, use_vendor) -> None:
@@ -152,10 +150,10 @@ def test_google_user_is_offered_another_way_to_confirm_identity(sso_portal, use_
 
 @pytest.mark.variation
 @pytest.mark.parametrize("tenant", ["common", "organizations", "consumers"])
-def test_shared_entra_endpoints_are_rejected(sqlite_world, tenant) -> None:
+def test_shared_entra_endpoints_are_rejected(world, tenant) -> None:
     issuer = f"https://login.microsoftonline.com/{tenant}/v2.0"
     with pytest.raises(ValidationError) as caught:
-        sqlite_world.add_provider(sqlite_world.member, issuer)
+        world.add_provider(world.member, issuer)
     assert "(tenant) ID" in str(caught.value.problems[0].message)
     assert "(tenant) ID" in str(discovery.read_metadata({}, issuer)[1][0])
 
@@ -183,25 +181,23 @@ def test_preset_is_recognized_from_the_issuer(entered, preset) -> None:
         (Google, {"domains": ["gmail.com"]}, "Personal Google accounts"),
     ],
 )
-def test_connection_test_fails_for_wrong_settings(sqlite_world, use_vendor, kind, settings, problem) -> None:
-    use_vendor(sqlite_world, kind, **settings)
-    assert problem in list_problems(sqlite_world)
+def test_connection_test_fails_for_wrong_settings(world, use_vendor, kind, settings, problem) -> None:
+    use_vendor(world, kind, **settings)
+    assert problem in list_problems(world)
 
 
-def test_connection_test_reports_missing_claims_bad_endpoint_and_disabled_provider(sqlite_world) -> None:
+def test_connection_test_reports_missing_claims_bad_endpoint_and_disabled_provider(world) -> None:
     for fields, problem in [
         ({"scopes_supported": ["openid"]}, "“email” scope"),
         ({"claims_supported": ["sub", "auth_time"]}, "list email"),
         ({"claims_supported": ["sub", "email"]}, "auth_time"),
     ]:
-        sqlite_world.server.faults = ProviderFaults(
-            metadata=lambda document, fields=fields: document | fields
-        )
-        assert problem in list_problems(sqlite_world)
-    sqlite_world.server.faults = ProviderFaults(status={"/token": 302})
-    assert "token endpoint" in list_problems(sqlite_world)
-    db.run(disable_provider, system_actor(datetime.now(UTC)), provider_id=sqlite_world.provider)
-    assert "disabled" in list_problems(sqlite_world)
+        world.server.faults = ProviderFaults(metadata=lambda document, fields=fields: document | fields)
+        assert problem in list_problems(world)
+    world.server.faults = ProviderFaults(status={"/token": 302})
+    assert "token endpoint" in list_problems(world)
+    db.run(disable_provider, system_actor(datetime.now(UTC)), provider_id=world.provider)
+    assert "disabled" in list_problems(world)
 
 
 def test_provider_pages_show_vendor_setup_steps(sso_portal, use_vendor) -> None:

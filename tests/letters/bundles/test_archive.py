@@ -22,14 +22,12 @@ from portal.letters.bundles import archive as bundle_archive
 from portal.letters.bundles import tasks as bundle_tasks
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance.passages import get_exhibit_target
-from portal.notifications import delivery, mailer
 from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.receipts.verification import verify_logged
 from portal.tasks import service as tasks
 from portal.tasks.dto import TaskView
 from portal.tasks.models import TaskState
 from tests.support.actors import make_actor
-from tests.support.installations import open_test_installation
 
 AT = datetime(2026, 11, 20, 9, 41, 7, tzinfo=UTC)
 
@@ -85,13 +83,6 @@ def test_file_extension_is_lowercased_or_dropped_if_unsafe(name, extension):
 
 
 # --- bundles of a letter --------------------------------------------------------------------------
-
-
-@pytest.fixture
-def installation(tmp_path):
-    installation = open_test_installation(tmp_path / "installation")
-    mailer.configure_mailer(delivery.create_mailer(installation.settings))
-    return installation
 
 
 @pytest.fixture

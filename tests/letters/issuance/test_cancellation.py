@@ -17,25 +17,16 @@ from portal.jobs.queue import list_failing_jobs
 from portal.letters import service
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance.cancellation import cancel_issue
-from portal.notifications import delivery, mailer
 from portal.signoffs.rounds.closing import abandon_letter
 from portal.tasks import service as tasks
 from tests.support.app import client_of, create_test_app
 from tests.support.client import submit
-from tests.support.installations import open_test_installation
 from tests.support.races import Meeting, run_concurrently
 from tests.support.scenario_snapshots import run_or_restore
 
 pytestmark = pytest.mark.scenario(officers=1)
 
 REASON = "The logo of Company 1 is damaged."
-
-
-@pytest.fixture
-def installation(tmp_path):
-    installation = open_test_installation(tmp_path / "installation")
-    mailer.configure_mailer(delivery.create_mailer(installation.settings))
-    return installation
 
 
 @pytest.fixture

@@ -22,7 +22,6 @@ from portal.notifications.outbox import ATTACHMENTS_KEY
 from portal.reports.stats import collect_campaign_stats
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.extension import extend_round
-from tests.support.installations import open_test_installation
 from tests.support.issuing import sign_and_issue
 from tests.support.pdf.poppler import extract_pdf_pages
 from tests.support.queued_mail import list_mail
@@ -31,11 +30,6 @@ from tests.support.signoffs.requests import dismiss_requests
 from tests.support.signoffs.rounds import OUTSIDER, send_for_signature
 
 pytestmark = pytest.mark.both_databases
-
-
-@pytest.fixture
-def installation(tmp_path):
-    return open_test_installation(tmp_path / "installation")
 
 
 @BOTH_LEVELS

@@ -10,7 +10,6 @@ from portal.document.edits import make_rewording
 from portal.drafting.discussion import decisions, proposal_queries, proposals
 from portal.drafting.visibility import Audience
 from portal.letters.issuance.cancellation import cancel_issue
-from tests.support.app import create_test_app
 from tests.support.drafting.discussion import get_latest_revision, get_passage
 from tests.support.installations import open_test_installation
 from tests.support.scenarios.voting_site import Site
@@ -23,8 +22,8 @@ OFFERS = re.compile(
 
 
 @pytest.fixture
-def site(tmp_path, database, make_scenario):
-    return Site(create_test_app(tmp_path / "data"), make_scenario(3, officers=1, now=True))
+def site(app, make_scenario):
+    return Site(app, make_scenario(3, officers=1, now=True))
 
 
 @pytest.fixture

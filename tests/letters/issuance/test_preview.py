@@ -15,17 +15,11 @@ from portal.letters.verification import service as verification
 from portal.signoffs.countersigning.service import return_letter_to_drafting
 from portal.tasks import service as tasks
 from portal.tasks.runner import make_run_handler
-from tests.support.installations import open_test_installation
 from tests.support.pdf.poppler import extract_pdf_pages
 from tests.support.scenario import CONSENTS
 from tests.support.scenarios.corrections import amend, submit_objection
 
 EDITIONS = ("addressee", "public")
-
-
-@pytest.fixture
-def installation(tmp_path):
-    return open_test_installation(tmp_path / "installation")
 
 
 def page_texts(pdf):

@@ -23,18 +23,12 @@ from portal.letters.models import Edition, Issue, IssueState, LetterNumber
 from portal.signoffs import tally
 from portal.signoffs.models import Countersignature, Round, RoundState, Signoff
 from portal.signoffs.rounds.closing import close_round
-from tests.support.installations import open_test_installation
 from tests.support.races import UNLOCKED_TIMEOUT, Meeting, run_concurrently
 from tests.support.tiers import SOAK
 
 pytestmark = [pytest.mark.variation, pytest.mark.both_databases]
 
 THREADS = 40
-
-
-@pytest.fixture
-def installation(tmp_path):
-    return open_test_installation(tmp_path / "installation")
 
 
 @pytest.fixture

@@ -14,15 +14,6 @@ from portal.letters.issuance import service as issuance
 from portal.letters.issuance.sealing_status import get_sealing_status
 from portal.letters.models import Issue, IssueState
 from portal.lib.storage.backend import StorageUnavailableError
-from portal.notifications import delivery, mailer
-from tests.support.installations import open_test_installation
-
-
-@pytest.fixture
-def installation(tmp_path):
-    installation = open_test_installation(tmp_path / "installation")
-    mailer.configure_mailer(delivery.create_mailer(installation.settings))
-    return installation
 
 
 @pytest.fixture

@@ -21,7 +21,6 @@ from portal.works.fields.work import WorkListing
 from portal.works.submissions.review import accept_submission
 from tests.support.app import create_test_app
 from tests.support.drafting.discussion import post_comment
-from tests.support.installations import open_test_installation
 from tests.support.issuing import sign_and_issue
 from tests.support.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
 from tests.support.scenarios.voting_site import Site
@@ -29,11 +28,6 @@ from tests.support.scenarios.works_lists import OLD, list_claim_keys, run_as, su
 from tests.support.statements import record_statements
 
 pytestmark = pytest.mark.usefixtures("database")
-
-
-@pytest.fixture
-def installation(tmp_path):
-    return open_test_installation(tmp_path / "installation")
 
 
 @pytest.fixture

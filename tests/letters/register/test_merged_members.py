@@ -22,15 +22,9 @@ from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.rounds.closing import close_round
 from portal.status import progress, todo
 from tests.support.app import client_of, create_test_app
-from tests.support.installations import open_test_installation
 from tests.support.scenario import CONSENTS
 
 pytestmark = pytest.mark.scenario(count=4, officers=1)
-
-
-@pytest.fixture
-def installation(tmp_path):
-    return open_test_installation(tmp_path / "installation")
 
 
 def issue_letter(scenario, installation, *signers, unnamed=()):

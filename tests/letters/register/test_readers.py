@@ -20,17 +20,16 @@ from portal.notifications.outbox import ATTACHMENTS_KEY
 from portal.signoffs.requests.models import SignatureRequest
 from portal.status import progress, todo
 from tests.support.app import client_of
-from tests.support.letters.issued import SILENT, issue_letter
+from tests.support.letters.issued import SILENT
 from tests.support.queued_mail import list_mail
-from tests.support.scenario_snapshots import run_or_restore
 from tests.support.signoffs.requests import EMAIL
 
 NOTICE = "cannot download the letter yet"
 
 
 @pytest.fixture
-def issued(app, make_scenario):
-    return run_or_restore(issue_letter, app, make_scenario(now=True))
+def issued(issued_by_link):
+    return issued_by_link
 
 
 def list_routes(issued, member, address):

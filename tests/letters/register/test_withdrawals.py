@@ -18,18 +18,12 @@ from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.tally import get_tally
 from tests.support.app import client_of
-from tests.support.installations import open_test_installation
 from tests.support.scenario import AT, CONSENTS
 
 pytestmark = pytest.mark.scenario(count=5, officers=1)
 
 LATER = AT + timedelta(days=3)
 NAMING = ("public", "addressee", "unnamed", "public")
-
-
-@pytest.fixture
-def installation(tmp_path):
-    return open_test_installation(tmp_path / "installation")
 
 
 def reserve_letter(scenario, installation):

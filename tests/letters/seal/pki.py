@@ -2,7 +2,7 @@
 
 import threading
 from datetime import UTC, datetime, timedelta
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import ThreadingHTTPServer
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
@@ -12,6 +12,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from portal.letters.seal.chain import OPERATOR_POLICY
 from portal.letters.seal.signer import load_sealer_from_bytes
 from tests.letters.authorities import YEARS, make_x509_name, send_http_response
+from tests.support.loopback import QuietHandler
 
 
 def to_der(certificate):
@@ -26,7 +27,7 @@ class TwoTierCa:
         self.keys = {name: ec.generate_private_key(ec.SECP256R1()) for name in ("root", "issuing", "seal")}
         outer = self
 
-        class Handler(BaseHTTPRequestHandler):
+        class Handler(QuietHandler):
             def do_GET(self):
                 outer.requests.append(self.path)
                 if self.path.endswith(tuple(outer.down)):
@@ -34,9 +35,6 @@ class TwoTierCa:
                 name, kind = self.path[1:].split(".")
                 body = outer._build_crl(name) if kind == "crl" else outer.certificates[name]
                 return send_http_response(self, "application/octet-stream", to_der(body))
-
-            def log_message(self, *_):
-                pass
 
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         threading.Thread(target=self.server.serve_forever, args=(0.01,), daemon=True).start()

@@ -1,6 +1,5 @@
 """S3 credentials, addressing styles and services without bulk delete."""
 
-import threading
 from datetime import timedelta
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
@@ -11,6 +10,7 @@ from portal.config.environment import from_environment
 from portal.config.variables import InvalidSettingError
 from portal.lib.storage import s3
 from portal.lib.storage.factory import open_file_store
+from tests.support.loopback import serving
 
 KEYS = {"RENSHO_FILES_KEY": "id", "RENSHO_FILES_SECRET": "secret"}
 
@@ -43,13 +43,9 @@ def test_an_object_is_removed_with_a_plain_delete():
             self.send_response(204)
             self.end_headers()
 
-    with HTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+    with serving(HTTPServer(("127.0.0.1", 0), Handler)) as server:
         url = f"http://127.0.0.1:{server.server_port}"
-        try:
-            s3.open_bucket(url, "bucket", region="r", key="id", secret="secret").remove("name")
-        finally:
-            server.shutdown()
+        s3.open_bucket(url, "bucket", region="r", key="id", secret="secret").remove("name")
     assert paths == ["/bucket/name"]
 
 

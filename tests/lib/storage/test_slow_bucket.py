@@ -3,12 +3,13 @@
 import threading
 import time
 from datetime import timedelta
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import ThreadingHTTPServer
 
 import pytest
 
 from portal.lib.storage import s3
 from portal.lib.storage.backend import StorageUnavailableError
+from tests.support.loopback import QuietHandler, serving
 from tests.support.tiers import PATIENCE
 
 pytestmark = pytest.mark.integration
@@ -17,7 +18,7 @@ PIECE, PIECES, PAUSE = b"x" * 40_000, 30, 0.1
 TIMEOUT = timedelta(seconds=PIECES * PAUSE / 2)
 
 
-class Handler(BaseHTTPRequestHandler):
+class Handler(QuietHandler):
     def reply(self, status, size=0):
         self.send_response(status)
         self.send_header("Content-Length", str(size))
@@ -51,20 +52,13 @@ class Handler(BaseHTTPRequestHandler):
             time.sleep(PAUSE)
         self.reply(200)
 
-    def log_message(self, *_):
-        pass
-
 
 @pytest.fixture
 def server():
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+    with serving(ThreadingHTTPServer(("127.0.0.1", 0), Handler)) as server:
         server.stored, server.silent_at, server.gave_up, server.finished = b"", None, False, threading.Event()
-        thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02})
-        thread.start()
         yield server
         server.finished.set()
-        server.shutdown()
-        thread.join()
 
 
 @pytest.fixture

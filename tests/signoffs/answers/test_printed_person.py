@@ -146,7 +146,7 @@ def test_details_that_name_a_hidden_company_are_omitted(app, office, visit):
 
 @pytest.mark.variation
 def test_supporter_prints_another_name_that_staff_have_seen(app, office_site, office):
-    visitor = sign_on.Visitor(app, sign_on.open_link(office, letter_options=SIGNERS))
+    visitor = sign_on.SignOnVisitor(app, sign_on.open_link(office, letter_options=SIGNERS))
     visitor.ask(422, printed_name="Ada Quill")
     visitor.ask(printed_title="President")
     visitor.confirm()

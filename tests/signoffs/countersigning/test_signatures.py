@@ -17,13 +17,7 @@ from portal.ops.backup.file_refs import list_required_digests
 from portal.privacy.data_export import export_personal_data
 from portal.signoffs.countersigning import signatures
 from portal.signoffs.models import Countersignature
-from tests.support.installations import open_test_installation
 from tests.support.issuing import sign_and_issue
-
-
-@pytest.fixture
-def installation(tmp_path):
-    return open_test_installation(tmp_path / "installation")
 
 
 def draw(background="white", ink="navy", size=(1600, 900)):

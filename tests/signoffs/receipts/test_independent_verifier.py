@@ -76,12 +76,7 @@ def go_verify(verifier_path: Path, tmp_path_factory: pytest.TempPathFactory):
 
 
 @pytest.fixture
-def key(tmp_path):
-    return load_or_make_signer(tmp_path / "keys" / "log.key", "log.association.example")
-
-
-@pytest.fixture
-def receipts(scenario, key):
+def receipts(scenario, log_key):
     """Return proof documents for an approval with a reservation, a decline, an approval and a withdrawal."""
     scenario.open()
     placed = [
@@ -90,12 +85,15 @@ def receipts(scenario, key):
         scenario.sign(2),
         scenario.withdraw(2),
     ]
-    db.run(log.sign_checkpoint, system_actor(scenario.staff.at), key=key)
+    db.run(log.sign_checkpoint, system_actor(scenario.staff.at), key=log_key)
     return [
         json.loads(
             json.dumps(
                 db.read(
-                    service.get_proof_document, scenario.staff, signoff_id=receipt.signoff.id, vkey=key.vkey
+                    service.get_proof_document,
+                    scenario.staff,
+                    signoff_id=receipt.signoff.id,
+                    vkey=log_key.vkey,
                 )
             )
         )
@@ -139,14 +137,14 @@ def iter_proof_mutations(document: dict[str, object]) -> Iterator[tuple[str, obj
             )
 
 
-def test_go_verifier_accepts_valid_receipts_and_rejects_wrong_key(go_verify, receipts, key, tmp_path):
-    assert go_verify(key.vkey, receipts) == ["ok"] * len(receipts)
-    assert all(verify_logged(receipt, key.vkey) for receipt in receipts)
-    other = load_or_make_signer(tmp_path / "other" / "log.key", key.origin)
+def test_go_verifier_accepts_valid_receipts_and_rejects_wrong_key(go_verify, receipts, log_key, tmp_path):
+    assert go_verify(log_key.vkey, receipts) == ["ok"] * len(receipts)
+    assert all(verify_logged(receipt, log_key.vkey) for receipt in receipts)
+    other = load_or_make_signer(tmp_path / "other" / "log.key", log_key.origin)
     assert "ok" not in go_verify(other.vkey, [{**receipt, "vkey": other.vkey} for receipt in receipts])
 
 
-def test_both_verifiers_reject_every_single_change_to_receipt(go_verify, receipts, key):
+def test_both_verifiers_reject_every_single_change_to_receipt(go_verify, receipts, log_key):
     original, *others = receipts
     short = {**original["text"], "sections": {}}  # The many sections share one digest.
     tampered = [
@@ -163,17 +161,17 @@ def test_both_verifiers_reject_every_single_change_to_receipt(go_verify, receipt
         )
         tampered += [("act", {**document, "receipt": receipt}) for receipt in receipts]
     assert len(tampered) > 600
-    assert [where for where, document in tampered if verify_logged(deepcopy(document), key.vkey)] == []
-    results = go_verify(key.vkey, [document for _, document in tampered])
+    assert [where for where, document in tampered if verify_logged(deepcopy(document), log_key.vkey)] == []
+    results = go_verify(log_key.vkey, [document for _, document in tampered])
     assert [where for (where, _), result in zip(tampered, results, strict=True) if result == "ok"] == []
 
 
-def test_both_verifiers_reject_mix_of_two_receipts(go_verify, receipts, key):
+def test_both_verifiers_reject_mix_of_two_receipts(go_verify, receipts, log_key):
     first, second = receipts[:2]
     mixed = [{**first, part: second[part]} for part in first if first[part] != second[part]]
     assert len(mixed) == 3  # receipt, opening, proof
-    assert not any(verify_logged(document, key.vkey) for document in mixed)
-    assert "ok" not in go_verify(key.vkey, mixed)
+    assert not any(verify_logged(document, log_key.vkey) for document in mixed)
+    assert "ok" not in go_verify(log_key.vkey, mixed)
 
 
 def test_go_verifier_accepts_issued_letter_and_rejects_tampering(verifier_path, scenario, tmp_path):

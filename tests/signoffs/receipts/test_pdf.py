@@ -27,7 +27,7 @@ FOOTER_PATTERN = r"ReceiptPage\d+of\d+|回答控え\d+／\d+ページ"
 
 
 @pytest.fixture
-def proof(scenario, receipt_key):
+def proof(scenario, log_key):
     """Return the proof document of an approval with a reservation, after two other members have answered."""
     scenario.open()
     scenario.sign(1, "decline", reason="Canary reason.")
@@ -42,9 +42,9 @@ def proof(scenario, receipt_key):
         },
     )
     receipt = scenario.sign(0, "approve_with_reservation", reservation=RESERVED)
-    db.run(log.sign_checkpoint, system_actor(scenario.staff.at), key=receipt_key)
+    db.run(log.sign_checkpoint, system_actor(scenario.staff.at), key=log_key)
     document = db.read(
-        service.get_proof_document, scenario.staff, signoff_id=receipt.signoff.id, vkey=receipt_key.vkey
+        service.get_proof_document, scenario.staff, signoff_id=receipt.signoff.id, vkey=log_key.vkey
     )
     return json.loads(json.dumps(document))
 
@@ -95,37 +95,37 @@ def test_receipt_pdf_reveals_nothing_about_other_companies(scenario, proof):
 
 
 @pytest.mark.integration
-def test_receipt_printed_before_its_script_had_a_font_still_verifies(proof, receipt_key):
+def test_receipt_printed_before_its_script_had_a_font_still_verifies(proof, log_key):
     with use_typesetter(Typesetter.V2_FEWER_SCRIPTS):
         pdf = render_receipt_pdf(proof, "en")
     assert "😀〓〓〓〓〓." in strip_whitespace("".join(extract_pdf_pages(pdf, "-raw")))
-    assert verify_receipt_pdf(pdf, proof, receipt_key.vkey).is_valid
+    assert verify_receipt_pdf(pdf, proof, log_key.vkey).is_valid
 
 
 @pytest.mark.integration
 @pytest.mark.usefixtures("cached_receipts")
-def test_tampered_receipt_pdf_fails_verification(proof, receipt_key):
+def test_tampered_receipt_pdf_fails_verification(proof, log_key):
     pdf = render_receipt_pdf(proof, "ja")
     embedded = json.loads(SealedPdf(pdf).embedded_files()[PROOF_ATTACHMENT_NAME])
     assert embedded == proof
-    assert verify_logged(embedded, receipt_key.vkey)
-    assert verify_receipt_pdf(pdf, embedded, receipt_key.vkey).is_valid
+    assert verify_logged(embedded, log_key.vkey)
+    assert verify_receipt_pdf(pdf, embedded, log_key.vkey).is_valid
     offsets = range(0, len(pdf), len(pdf) // (6 if SOAK else 2))
     for bad in (*(pdf[:at] + bytes([pdf[at] ^ 1]) + pdf[at + 1 :] for at in offsets), pdf + b"\n", pdf[:-1]):
-        assert not verify_receipt_pdf(bad, embedded, receipt_key.vkey).is_valid
-    assert not verify_receipt_pdf(pdf, {**embedded, "more": 1}, receipt_key.vkey).is_valid
+        assert not verify_receipt_pdf(bad, embedded, log_key.vkey).is_valid
+    assert not verify_receipt_pdf(pdf, {**embedded, "more": 1}, log_key.vkey).is_valid
     embedded["receipt"]["frame"]["addressee"]["cc"] = ["Forged Office"]
     forged = render_receipt_pdf(embedded, "ja")
     for document in (embedded, proof):
-        result = verify_receipt_pdf(forged, document, receipt_key.vkey)
+        result = verify_receipt_pdf(forged, document, log_key.vkey)
         assert (result.is_valid, result.finished) == (False, True)
 
 
 @pytest.mark.integration
 @pytest.mark.usefixtures("cached_receipts")
-def test_verify_receipt_command_accepts_pdf_and_rejects_tampered_pdf(proof, receipt_key, tmp_path):
+def test_verify_receipt_command_accepts_pdf_and_rejects_tampered_pdf(proof, log_key, tmp_path):
     app = Flask("portal")
-    app.extensions["rensho-installation"] = SimpleNamespace(log_key=receipt_key)
+    app.extensions["rensho-installation"] = SimpleNamespace(log_key=log_key)
     file, pdf = tmp_path / "receipt.pdf", render_receipt_pdf(proof, "en")
 
     def verify(data):

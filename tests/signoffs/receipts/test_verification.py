@@ -18,31 +18,26 @@ from portal.signoffs.receipts.verification import verify_logged
 from portal.signoffs.tally import list_signoff_history
 
 
-@pytest.fixture
-def key(tmp_path):
-    return load_or_make_signer(tmp_path / "keys" / "log.key", "log.association.example")
-
-
 def get_proof(scenario, actor, signoff_id, key):
     return db.read(service.get_proof_document, actor, signoff_id=signoff_id, vkey=key.vkey)
 
 
 @pytest.fixture
-def logged_signoff(scenario, key):
+def logged_signoff(scenario, log_key):
     scenario.open()
     signatory = scenario.signatories[scenario.member_ids[1]]
     receipt = scenario.sign(1, "decline", reason="Secret.")
     scenario.sign(2)
-    assert get_proof(scenario, signatory, receipt.signoff.id, key) is None  # No checkpoint yet.
-    db.run(log.sign_checkpoint, system_actor(signatory.at), key=key)
+    assert get_proof(scenario, signatory, receipt.signoff.id, log_key) is None  # No checkpoint yet.
+    db.run(log.sign_checkpoint, system_actor(signatory.at), key=log_key)
     return signatory, receipt
 
 
 @pytest.mark.variation
-def test_receipt_proof_verifies_offline_and_log_entry_reveals_nothing(scenario, key, logged_signoff):
+def test_receipt_proof_verifies_offline_and_log_entry_reveals_nothing(scenario, log_key, logged_signoff):
     signatory, receipt = logged_signoff
-    proof = json.loads(json.dumps(get_proof(scenario, signatory, receipt.signoff.id, key)))
-    assert verify_logged(proof, key.vkey)
+    proof = json.loads(json.dumps(get_proof(scenario, signatory, receipt.signoff.id, log_key)))
+    assert verify_logged(proof, log_key.vkey)
     assert proof["receipt"] == receipt.document
     assert proof["opening"]["content"]["payload"]["act"] == receipt.digest
     entry = TlogProof.parse(proof["proof"]).extra
@@ -50,20 +45,20 @@ def test_receipt_proof_verifies_offline_and_log_entry_reveals_nothing(scenario, 
         assert secret not in entry.decode()
 
 
-def test_receipt_proof_is_not_available_to_another_member(scenario, key, logged_signoff):
+def test_receipt_proof_is_not_available_to_another_member(scenario, log_key, logged_signoff):
     _signatory, receipt = logged_signoff
     with pytest.raises(NotFound):
-        get_proof(scenario, scenario.signatories[scenario.member_ids[2]], receipt.signoff.id, key)
-    assert get_proof(scenario, scenario.staff, receipt.signoff.id, key)
+        get_proof(scenario, scenario.signatories[scenario.member_ids[2]], receipt.signoff.id, log_key)
+    assert get_proof(scenario, scenario.staff, receipt.signoff.id, log_key)
 
 
-def test_tampered_or_malformed_receipt_proof_fails_verification(scenario, key, logged_signoff, tmp_path):
+def test_tampered_or_malformed_receipt_proof_fails_verification(scenario, log_key, logged_signoff, tmp_path):
     signatory, receipt = logged_signoff
-    good = get_proof(scenario, signatory, receipt.signoff.id, key)
+    good = get_proof(scenario, signatory, receipt.signoff.id, log_key)
     other = get_proof(
-        scenario, scenario.signatories[scenario.member_ids[2]], get_latest_signoff_id(scenario, 2), key
+        scenario, scenario.signatories[scenario.member_ids[2]], get_latest_signoff_id(scenario, 2), log_key
     )
-    assert verify_logged(other, key.vkey)
+    assert verify_logged(other, log_key.vkey)
     changed = deepcopy(good)
     changed["receipt"]["act"]["decision"] = "approve"
     wrong_opening = deepcopy(good)
@@ -85,11 +80,11 @@ def test_tampered_or_malformed_receipt_proof_fails_verification(scenario, key, l
         {**good, "opening": {**good["opening"], "content": "\ud800"}},
         {**good, "proof": good["proof"].replace("\nindex ", "\nindex 9")},
     ):
-        assert not verify_logged(bad, key.vkey)
-    other_key = load_or_make_signer(tmp_path / "other" / "log.key", key.origin)
+        assert not verify_logged(bad, log_key.vkey)
+    other_key = load_or_make_signer(tmp_path / "other" / "log.key", log_key.origin)
     assert not verify_logged(good, other_key.vkey)
     assert not verify_logged(good, "no key")
-    assert verify_logged(good, key.vkey)
+    assert verify_logged(good, log_key.vkey)
 
 
 def get_latest_signoff_id(scenario, index):
@@ -105,14 +100,14 @@ def run_verify_command(app, *args):
     return result.exit_code, result.output
 
 
-def test_verify_receipt_command_reports_valid_and_invalid_proofs(scenario, key, logged_signoff, tmp_path):
+def test_verify_receipt_command_reports_valid_and_invalid_proofs(scenario, log_key, logged_signoff, tmp_path):
     signatory, receipt = logged_signoff
-    good = get_proof(scenario, signatory, receipt.signoff.id, key)
+    good = get_proof(scenario, signatory, receipt.signoff.id, log_key)
     app = Flask("portal")
-    app.extensions["rensho-installation"] = SimpleNamespace(log_key=key)
+    app.extensions["rensho-installation"] = SimpleNamespace(log_key=log_key)
     file, vkey = tmp_path / "receipt.proof.json", tmp_path / "log.vkey"
     file.write_text(json.dumps(good))
-    vkey.write_text(key.vkey + "\n")
+    vkey.write_text(log_key.vkey + "\n")
     status, output = run_verify_command(app, file, "--key", vkey)
     assert status == 0
     assert output.startswith("The answer in this receipt matches the transparency log.\n")
@@ -120,7 +115,7 @@ def test_verify_receipt_command_reports_valid_and_invalid_proofs(scenario, key, 
     assert "  Answer: Declined\n" in output
     assert output.count("\n  ok  ") == 4
     assert run_verify_command(app, file)[0] == 0
-    vkey.write_text(load_or_make_signer(tmp_path / "other" / "log.key", key.origin).vkey)
+    vkey.write_text(load_or_make_signer(tmp_path / "other" / "log.key", log_key.origin).vkey)
     assert run_verify_command(app, file, "--key", vkey)[0] == 1
     for bad in ("", "[]", "{}", "\xff", json.dumps({**good, "proof": ""})):
         file.write_text(bad, encoding="latin-1")

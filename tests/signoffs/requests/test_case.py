@@ -25,9 +25,8 @@ from portal.signoffs.requests.recipients import list_letter_signers
 from tests.support.actors import anonymous_actor
 from tests.support.arguments import sending_arguments
 from tests.support.factories import configure
-from tests.support.letters.issued import SILENT, is_accessible, issue_letter
+from tests.support.letters.issued import SILENT, is_accessible
 from tests.support.rows import execute
-from tests.support.scenario_snapshots import run_or_restore
 from tests.support.sessions import client_with
 from tests.support.signoffs.requests import EMAIL, latest_token, send_request, start_code_session
 
@@ -35,8 +34,8 @@ SUCCESSOR = "successor@company.example"
 
 
 @pytest.fixture
-def issued(app, make_scenario):
-    return run_or_restore(issue_letter, app, make_scenario(now=True))
+def issued(issued_by_link):
+    return issued_by_link
 
 
 def open_supplement(issued):

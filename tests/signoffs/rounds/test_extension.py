@@ -15,7 +15,8 @@ from portal.core.permissions import Role
 from portal.signoffs import service as signoffs
 from portal.signoffs.models import DeadlineChange, Visibility
 from portal.signoffs.rounds import closing, extension
-from tests.support.races import _postgres_database, run_concurrently
+from tests.support.databases import copy_postgres_template, use_database
+from tests.support.races import run_concurrently
 from tests.support.scenario import AT, DEADLINE
 from tests.support.signoffs.rounds import EXTENDED, extend, publish_new_revision
 from tests.support.tiers import PATIENCE
@@ -134,9 +135,7 @@ def test_concurrent_close_and_extension_have_one_consistent_outcome(scenario):
 @pytest.mark.postgres
 def test_round_both_lapses_and_is_extended_if_lock_is_removed(make_scenario, request, monkeypatch):
     """Show that the lock is needed: without it, members are emailed an extension of a lapsed vote."""
-    request.getfixturevalue("postgres_cluster")
-    database = _postgres_database(request)
-    try:
+    with use_database(copy_postgres_template(request)):
         scenario = make_scenario(3)
         scenario.open()
         barrier = threading.Barrier(2)
@@ -154,9 +153,6 @@ def test_round_both_lapses_and_is_extended_if_lock_is_removed(make_scenario, req
         )
         assert scenario.now().state == "lapsed"
         assert len(list_extensions(scenario)) == 1
-    finally:
-        db.set_database(None)
-        database.dispose()
 
 
 # --- Visibility ---

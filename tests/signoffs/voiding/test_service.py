@@ -159,32 +159,30 @@ def test_letter_omits_voided_company_and_certificate_gives_reason(scenario, tmp_
 
 
 @pytest.mark.integration
-def test_receipts_of_voided_approval_are_marked_void_and_verify(scenario, receipt_key):
+def test_receipts_of_voided_approval_are_marked_void_and_verify(scenario, log_key):
     def get_proof(signoff):
-        return db.read(
-            signoffs.get_proof_document, scenario.staff, signoff_id=signoff.id, vkey=receipt_key.vkey
-        )
+        return db.read(signoffs.get_proof_document, scenario.staff, signoff_id=signoff.id, vkey=log_key.vkey)
 
     scenario.open()
     approval, other = scenario.sign(0).signoff, scenario.sign(1).signoff
-    db.run(log.sign_checkpoint, system_actor(scenario.staff.at), key=receipt_key)
+    db.run(log.sign_checkpoint, system_actor(scenario.staff.at), key=log_key)
     before = get_proof(approval)
     voiding = void(scenario, approval).signoff
     assert get_proof(approval) is None
-    db.run(log.sign_checkpoint, system_actor(scenario.staff.at), key=receipt_key)
-    assert verify_logged(before, receipt_key.vkey)
+    db.run(log.sign_checkpoint, system_actor(scenario.staff.at), key=log_key)
+    assert verify_logged(before, log_key.vkey)
     for proof in (get_proof(approval), get_proof(voiding)):
-        output = "\n".join(verify_proof_document(proof, receipt_key.vkey).lines("en"))
+        output = "\n".join(verify_proof_document(proof, log_key.vkey).lines("en"))
         assert REASON in output
         pdf = render_receipt_pdf(proof, "en")
-        assert verify_receipt_pdf(pdf, proof, receipt_key.vkey).is_valid
+        assert verify_receipt_pdf(pdf, proof, log_key.vkey).is_valid
         text = extract_pdf_text(pdf, "-raw")
         assert "VOID." in text
         assert "Withdrew" not in text
 
     proof = get_proof(approval)
-    assert not verify_receipt_pdf(layout_v1.render_pdf(proof, "en"), proof, receipt_key.vkey).is_valid
-    assert not verify_logged({**get_proof(other), "voiding": proof["voiding"]}, receipt_key.vkey)
+    assert not verify_receipt_pdf(layout_v1.render_pdf(proof, "en"), proof, log_key.vkey).is_valid
+    assert not verify_logged({**get_proof(other), "voiding": proof["voiding"]}, log_key.vkey)
     altered = copy.deepcopy(proof)
     altered["voiding"]["receipt"]["act"]["reason"] = "Another reason."
-    assert not verify_logged(altered, receipt_key.vkey)
+    assert not verify_logged(altered, log_key.vkey)

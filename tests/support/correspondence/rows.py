@@ -2,21 +2,21 @@
 
 import io
 import zipfile
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
-import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
-from portal.core.actor import Actor, StepUpProof, system_actor
+from portal.core.actor import Actor, StepUpProof
 from portal.core.digest import digest_bytes
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.correspondence.file_sharing import set_file_shared
+from portal.letters.models import Issue
 from tests.support.actors import make_actor
-from tests.support.rows import insert
+from tests.support.rows import insert, insert_actors, insert_campaign, update
 
 AT = datetime(2026, 12, 1, 9, tzinfo=UTC)
 ALL_STAFF = (Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator)
@@ -70,8 +70,6 @@ class CorrespondenceFixture:
 
     def later(self, actor: Actor, **delta: float) -> Actor:
         """Return *actor* with its time advanced by *delta* and a fresh step-up proof."""
-        from dataclasses import replace
-
         at = actor.at + timedelta(**delta)
         return replace(actor, at=at, proof=StepUpProof(None, "", at))
 
@@ -87,56 +85,29 @@ def create_correspondence_fixture() -> CorrespondenceFixture:
         make_actor(Role.signatory, Role.contributor, member_id=member_id, at=AT) for member_id in member_ids
     ]
     fixture = CorrespondenceFixture(new_id(), new_id(), new_id(), make_actor(*ALL_STAFF, at=AT), *actors)
-
-    def insert_rows(session, _actor) -> None:
-        for actor in (fixture.staff, *actors):
-            insert(session, "person", id=actor.person_id)
-        insert(
-            session,
-            "campaign",
-            id=fixture.campaign_id,
-            title={"en": "Case"},
-            addressee={"names": {"en": "X"}},
-        )
-        for number, member in enumerate(member_ids):
-            insert(session, "member", id=member)
-            if number < 3:
-                state = "declined" if number == 2 else "joined"
-                insert(
-                    session, "participation", campaign_id=fixture.campaign_id, member_id=member, state=state
-                )
-        for number, (issue_id, state, reference) in enumerate(
-            (
-                (fixture.issue_id, "sealed", "ABC-2026-0001"),
-                (fixture.reserved_id, "reserved", "ABC-2026-0002"),
-            )
+    insert_actors(fixture.staff, *actors)
+    states = dict(zip(member_ids, ("joined", "joined", "declined"), strict=False))
+    insert_campaign(fixture.campaign_id, states, title={"en": "Case"})
+    with db.transaction() as session:
+        for number, (issue_id, state) in enumerate(
+            {fixture.issue_id: "sealed", fixture.reserved_id: "reserved"}.items()
         ):
-            round_id, letter_id = new_id(), new_id()
-            insert(session, "letter", id=letter_id, campaign_id=fixture.campaign_id, number=number)
-            insert(session, "round", id=round_id)
+            ids = {"campaign_id": fixture.campaign_id, "letter_id": new_id(), "round_id": new_id()}
+            insert(session, "letter", id=ids["letter_id"], campaign_id=fixture.campaign_id, number=number)
+            insert(session, "round", id=ids["round_id"])
             for member in member_ids[:2]:
-                insert(session, "roll_entry", round_id=round_id, member_id=member)
+                insert(session, "roll_entry", round_id=ids["round_id"], member_id=member)
             insert(
                 session,
                 "letter_issue",
                 id=issue_id,
-                campaign_id=fixture.campaign_id,
-                letter_id=letter_id,
-                round_id=round_id,
                 state=state,
-                reference=reference,
+                reference=f"ABC-2026-{number + 1:04}",
+                **ids,
             )
-        for edition in ("addressee", "public"):
-            insert(
-                session,
-                "letter_edition",
-                issue_id=fixture.issue_id,
-                edition=edition,
-                projection={**PROJECTION, "edition": edition},
-                file_digest=digest_bytes(SEALED[edition]),
-            )
-
-    db.run(insert_rows, fixture.staff)
+        for edition, data in SEALED.items():
+            content = {"projection": {**PROJECTION, "edition": edition}, "file_digest": digest_bytes(data)}
+            insert(session, "letter_edition", issue_id=fixture.issue_id, edition=edition, **content)
     return fixture
 
 
@@ -146,23 +117,12 @@ def unpacked(response) -> dict[str, bytes]:
         return {name: archive.read(name) for name in archive.namelist()}
 
 
-SYSTEM = system_actor(datetime(2026, 12, 2, tzinfo=UTC))
-
-
 def publish(
     app: Flask, scenario: CorrespondenceFixture, state: str = "published", reason: str | None = None
 ) -> None:
     app.extensions["rensho-installation"].files.put(SEALED["public"])
-
-    def write(session, _actor) -> None:
-        session.execute(
-            sa.text(
-                "UPDATE letter_issue SET state = :state, published_at = '2026-12-01T00:00:00.000000Z', end_reason = :reason WHERE id = :id"
-            ),
-            {"state": state, "reason": reason, "id": scenario.issue_id},
-        )
-
-    db.run(write, SYSTEM)
+    published_at = datetime(2026, 12, 1, tzinfo=UTC)
+    update(Issue, Issue.id == scenario.issue_id, state=state, published_at=published_at, end_reason=reason)
 
 
 def share_file(staff, entry_id, file, *, is_shared=True, text=""):

@@ -7,11 +7,11 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import pkcs12
 
 from portal import db
-from portal.core.actor import system_actor
 from portal.letters.seal.signer import _build_certificate, _build_subject
 from portal.ops.settings import changes, seals
+from tests.support.actors import system_now
 
-SYSTEM = system_actor(datetime.now(UTC))
+SYSTEM = system_now()
 PASSPHRASE = "passphrase-of-the-file"
 
 

@@ -11,7 +11,7 @@ from portal.drafting import working_copy
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections import edits, objections
 from portal.signoffs.corrections import service as corrections
-from tests.support.campaigns import change_recipient
+from tests.support.campaigns import change_recipient, update_addressee
 from tests.support.factories import add_user
 from tests.support.scenario import AT
 
@@ -81,9 +81,7 @@ def correct_address(session, actor, *, colleague, round_id, window, suite=131):
     lines = old.addressee["address"]["en"]
     street = lines[1:] if lines[0].startswith("Suite ") else lines
     lines = street if lines[0] == f"Suite {suite}" else [f"Suite {suite}", *street]
-    addressee = {**old.addressee, "address": {**old.addressee["address"], "en": lines}}
-    unchanged = {"title": old.title, "summary": old.summary, "order_rule": old.order_rule}
-    campaigns.update_campaign(session, actor, campaign_id=old.id, addressee=addressee, **unchanged)
+    update_addressee(session, actor, old.id, address={**old.addressee["address"], "en": lines})
     terms = {
         "round_id": round_id,
         "expected_digest": edits.find_edit(session, actor, letter_id=view.letter_id).digest,

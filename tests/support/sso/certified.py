@@ -2,7 +2,6 @@
 
 import shutil
 import subprocess
-import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -13,9 +12,9 @@ from portal.config.settings import ROOT
 from portal.identity.sso import discovery
 from portal.identity.sso.providers import build_sso_config
 from tests.support.app import create_test_app
+from tests.support.loopback import serving
 from tests.support.programs import NPM
 from tests.support.servers import free_port
-from tests.support.sessions import restore_step_up
 from tests.support.sso.mock_provider import run_mock_provider
 from tests.support.sso.world import SsoWorld, count_sign_in_rows
 
@@ -29,8 +28,7 @@ def certified_portal(sqlite_database, sso_config, tmp_path) -> Iterator[SsoWorld
     portal_port, provider_port = free_port(), free_port()
     issuer = f"http://localhost:{provider_port}"
     with run_mock_provider() as unused:
-        app = create_test_app(tmp_path / "portal", base_url=f"http://localhost:{portal_port}")
-        restore_step_up(app)
+        app = create_test_app(tmp_path / "portal", base_url=f"http://localhost:{portal_port}", step_up=True)
         world = SsoWorld(unused, build_sso_config(app.extensions["rensho-settings"])).fill()
     world.app, world.url = app, f"http://localhost:{portal_port}"  # type: ignore[attr-defined]
     world.update("DELETE FROM oidc_identity")
@@ -40,14 +38,8 @@ def certified_portal(sqlite_database, sso_config, tmp_path) -> Iterator[SsoWorld
     discovery._cache.clear()
     redirect = world.setup.redirect_uri(world.provider)
     server = make_server("localhost", portal_port, app, threaded=True)
-    thread = threading.Thread(target=server.serve_forever)
-    thread.start()
-    try:
-        with run_certified_provider(provider_port, redirect):
-            yield world
-    finally:
-        server.shutdown()
-        thread.join(5)
+    with serving(server), run_certified_provider(provider_port, redirect):
+        yield world
 
 
 @contextmanager

@@ -4,18 +4,19 @@ import base64
 import hmac
 import json
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from functools import lru_cache
 from hashlib import sha256
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from threading import Thread
+from http.server import ThreadingHTTPServer
 from typing import Any
 from urllib.parse import parse_qs, parse_qsl, urlsplit
 
 from joserfc.jwk import ECKey, OKPKey, RSAKey
 from joserfc.jws import JWSRegistry
+
+from tests.support.loopback import QuietHandler, serving
 
 CLIENT, SECRET = "portal of the association", "s:ecret/with+signs=& of 40 characters or so"
 SUBJECT = "u-4711"
@@ -149,7 +150,7 @@ class MockProvider(ThreadingHTTPServer):
         )
 
 
-class _Handler(BaseHTTPRequestHandler):
+class _Handler(QuietHandler):
     server: MockProvider
 
     def _send(self, path: str, body: Any, status: int = 200) -> None:
@@ -195,36 +196,23 @@ class _Handler(BaseHTTPRequestHandler):
         is_error = isinstance(answer, dict) and "error" in answer
         self._send("/token", answer, 400 if is_error else 200)
 
-    def log_message(self, *_: object) -> None:
-        pass
 
-
-@contextmanager
-def run_mock_provider() -> Iterator[MockProvider]:
-    with MockProvider() as server:
-        thread = Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02})
-        thread.start()
-        try:
-            yield server
-        finally:
-            server.shutdown()
-            thread.join(5)
+def run_mock_provider() -> AbstractContextManager[MockProvider]:
+    return serving(MockProvider())
 
 
 def with_claims(**changes: Any) -> ProviderFaults:
     """Override ID token claims. None removes a claim."""
-    return ProviderFaults(
-        claims=lambda default: {k: v for k, v in {**default, **changes}.items() if v is not None}
-    )
+    return ProviderFaults(claims=_override(changes))
 
 
 def with_token_response(**changes: Any) -> ProviderFaults:
-    return ProviderFaults(
-        answer=lambda default: {k: v for k, v in {**default, **changes}.items() if v is not None}
-    )
+    return ProviderFaults(answer=_override(changes))
 
 
 def with_callback(**changes: Any) -> ProviderFaults:
-    return ProviderFaults(
-        response=lambda default: {k: v for k, v in {**default, **changes}.items() if v is not None}
-    )
+    return ProviderFaults(response=_override(changes))
+
+
+def _override(changes: dict[str, Any]) -> Callable[[dict], dict]:
+    return lambda default: {key: value for key, value in (default | changes).items() if value is not None}

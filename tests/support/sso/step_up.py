@@ -22,10 +22,7 @@ def signed_in(world: SsoWorld, person_id: str = "", *, minutes: int = 0):
     result = world.sign_in()
     assert result.entered is not None
     at = datetime.now(UTC) - timedelta(minutes=minutes)
-    view = db.read(
-        lambda session, actor: load_session(session, result.entered.token, actor.at),
-        make_anonymous_actor(),
-    )
+    view = db.fetch(load_session, result.entered.token, datetime.now(UTC))
     factors = tuple(replace(factor, at=at) for factor in view.factors)
     actor = make_anonymous_actor(
         person_id=person_id or view.person_id,
@@ -69,9 +66,6 @@ def assert_rejected(reason: str, call, *given) -> None:
 def age_sessions() -> None:
     """Backdate the factors of all sessions by half an hour."""
     old = (datetime.now(UTC) - timedelta(minutes=30)).isoformat()
-
-    def age(session, _actor) -> None:
+    with db.transaction() as session:
         for row in session.scalars(sa.select(SignInSession)):
             row.factors = [{**factor, "at": old} for factor in row.factors]
-
-    db.run(age, make_anonymous_actor())

@@ -109,16 +109,9 @@ class SsoWorld:
             providers.add_provider, admin, member_id=member, setup=self.setup, **{**defaults, **changes}
         ).id
 
-    def _link(self, session, actor, *, person_id: str, subject: str = SUBJECT) -> None:
-        insert(
-            session,
-            "oidc_identity",
-            id=new_id(),
-            provider_id=self.provider,
-            issuer=self.server.issuer,
-            subject=subject,
-            person_id=person_id,
-        )
+    def _link(self, session, _actor, *, person_id: str, subject: str = SUBJECT) -> None:
+        identity = {"provider_id": self.provider, "issuer": self.server.issuer, "subject": subject}
+        insert(session, "oidc_identity", id=new_id(), person_id=person_id, **identity)
 
     def invite(self, email: str = "mina2@mizuki.example", *, member: str | None = "", **changes: Any) -> str:
         """Create an invitation and return its token hash."""
@@ -145,7 +138,8 @@ class SsoWorld:
         return token_hash
 
     def update(self, statement: str, **values: Any) -> None:
-        db.run(lambda session, _actor: session.execute(sa.text(statement), values), make_anonymous_actor())
+        with db.transaction() as session:
+            session.execute(sa.text(statement), values)
 
     # --- Browser simulation ---
 

@@ -16,7 +16,7 @@ from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.lists.service import get_works_list, replace_rows
 from portal.works.submissions.service import submit_list
 from tests.support.actors import make_actor
-from tests.support.rows import insert
+from tests.support.rows import insert_actors, insert_campaign
 
 AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 MEMBER_ROLES = (Role.signatory, Role.manager, Role.contributor)
@@ -66,22 +66,9 @@ def make_works_scenario() -> WorksScenario:
     members = [new_id() for _ in range(4)]
     actors = [make_actor(*MEMBER_ROLES, member_id=member_id, at=AT) for member_id in members]
     scenario = WorksScenario(new_id(), *actors, make_actor(Role.case_manager, at=AT))
-
-    def insert_rows(session, _actor) -> None:
-        for actor in (*actors, scenario.staff):
-            insert(session, "person", id=actor.person_id)
-        insert(
-            session, "campaign", id=scenario.campaign_id, title={"en": "Case", "ja": "案件"}, addressee={"names": {"en": "X"}},
-            summary={}, order_rule="gojuon",
-        )  # fmt: skip
-        for member, state in zip(members, ("joined", "joined", "invited", None), strict=True):
-            insert(session, "member", id=member, names={"en": f"Member {member[-4:]}"})
-            if state:
-                insert(
-                    session, "participation", campaign_id=scenario.campaign_id, member_id=member, state=state
-                )
-
-    db.run(insert_rows, scenario.staff)
+    insert_actors(*actors, scenario.staff)
+    states = dict(zip(members, ("joined", "joined", "invited"), strict=False))
+    insert_campaign(scenario.campaign_id, states, title={"en": "Case", "ja": "案件"}, order_rule="gojuon")
     return scenario
 
 
