@@ -1,7 +1,9 @@
 """Forgeries that append data. The signed bytes are unchanged, so many viewers still accept the seal."""
 
 import json
+from collections.abc import Callable
 from dataclasses import replace
+from functools import wraps
 from typing import Any
 
 from pyhanko.pdf_utils import generic
@@ -13,8 +15,10 @@ from tests.letters.forgeries import ForgedFile, GenuineLetter, forgery
 from tests.letters.forgeries.genuine import make_issue_entry, make_log_proofs
 from tests.letters.forgeries.tools import (
     PAINT,
+    add_annotation,
     append_revision,
     get_first_page,
+    make_box,
     make_content_stream,
     make_form_xobject,
     make_pdf_dictionary,
@@ -30,15 +34,19 @@ def appending_forgery(make: Any) -> Any:
     return forgery(StepName.coverage, ADDED)(make)
 
 
-def add_annotation(pdf: bytes, **entries: Any) -> bytes:
-    """Return *pdf* with an annotation that covers most of its first page."""
+def revision_forgery(*, quietly: bool = False) -> Callable[[Any], Any]:
+    """Register a function that makes its changes with the writer of an appended revision."""
 
-    def change(writer: Any) -> None:
-        box = generic.ArrayObject(generic.NumberObject(n) for n in (60, 300, 540, 700))
-        note = make_pdf_dictionary(Type=name("/Annot"), Rect=box, F=generic.NumberObject(4), **entries)
-        writer.register_annotation(get_first_page(writer), writer.add_object(note))
+    def register(change: Any) -> Any:
+        make = wraps(change)(lambda letter: append_revision(letter.pdf, change, quietly=quietly))
+        return appending_forgery(make)
 
-    return append_revision(pdf, change)
+    return register
+
+
+def cover_first_page(writer: Any, subtype: str, **entries: Any) -> None:
+    """Add an annotation that covers most of the first page."""
+    add_annotation(writer, subtype, Rect=make_box(60, 300, 540, 700), F=generic.NumberObject(4), **entries)
 
 
 @appending_forgery
@@ -47,169 +55,122 @@ def appended_newline(letter: GenuineLetter) -> bytes:
     return letter.pdf + b"\n"
 
 
-@appending_forgery
-def a_page_painted_over(letter: GenuineLetter) -> bytes:
+@revision_forgery()
+def a_page_painted_over(writer: Any) -> None:
     """An appended revision paints over the demands."""
-    return append_revision(
-        letter.pdf, lambda writer: writer.add_stream_to_page(0, writer.add_object(make_content_stream(PAINT)))
-    )
+    writer.add_stream_to_page(0, writer.add_object(make_content_stream(PAINT)))
 
 
-@appending_forgery
-def a_hidden_layer(letter: GenuineLetter) -> bytes:
+@revision_forgery()
+def a_hidden_layer(writer: Any) -> None:
     """Alternative text is in a hidden layer, and appears when the layer is switched on."""
-
-    def change(writer: Any) -> None:
-        group = writer.add_object(make_pdf_dictionary(Type=name("/OCG"), Name=text("Terms")))
-        off = make_pdf_dictionary(OFF=generic.ArrayObject([group]), Order=generic.ArrayObject([group]))
-        writer.root["/OCProperties"] = make_pdf_dictionary(OCGs=generic.ArrayObject([group]), D=off)
-        writer.update_root()
-        layer = make_content_stream(b"/OC /Terms BDC " + PAINT + b" EMC")
-        resources = make_pdf_dictionary(Properties=make_pdf_dictionary(Terms=group))
-        writer.add_stream_to_page(0, writer.add_object(layer), resources=resources)
-
-    return append_revision(letter.pdf, change)
+    group = writer.add_object(make_pdf_dictionary(Type=name("/OCG"), Name=text("Terms")))
+    off = make_pdf_dictionary(OFF=generic.ArrayObject([group]), Order=generic.ArrayObject([group]))
+    writer.root["/OCProperties"] = make_pdf_dictionary(OCGs=generic.ArrayObject([group]), D=off)
+    writer.update_root()
+    layer = make_content_stream(b"/OC /Terms BDC " + PAINT + b" EMC")
+    resources = make_pdf_dictionary(Properties=make_pdf_dictionary(Terms=group))
+    writer.add_stream_to_page(0, writer.add_object(layer), resources=resources)
 
 
-@appending_forgery
-def a_note_over_the_text(letter: GenuineLetter) -> bytes:
+@revision_forgery()
+def a_note_over_the_text(writer: Any) -> None:
     """An annotation that looks like part of the page adds text that the association never wrote."""
-    return add_annotation(letter.pdf, Subtype=name("/FreeText"), Contents=text("We withdraw all demands."))
+    cover_first_page(writer, "/FreeText", Contents=text("We withdraw all demands."))
 
 
-@appending_forgery
-def a_rubber_stamp(letter: GenuineLetter) -> bytes:
+@revision_forgery()
+def a_rubber_stamp(writer: Any) -> None:
     """A stamp annotation covers the page, and annotations are often allowed after signing."""
-
-    def change(writer: Any) -> None:
-        appearance = writer.add_object(make_form_xobject(PAINT))
-        stamp = make_pdf_dictionary(
-            Type=name("/Annot"), Subtype=name("/Stamp"), AP=make_pdf_dictionary(N=appearance)
-        )
-        writer.register_annotation(get_first_page(writer), writer.add_object(stamp))
-
-    return append_revision(letter.pdf, change)
+    add_annotation(writer, "/Stamp", AP=make_pdf_dictionary(N=writer.add_object(make_form_xobject(PAINT))))
 
 
-@appending_forgery
-def a_link_to_another_portal(letter: GenuineLetter) -> bytes:
+@revision_forgery()
+def a_link_to_another_portal(writer: Any) -> None:
     """A reader who clicks the page to verify the letter lands on the forger's fake portal."""
     action = make_pdf_dictionary(S=name("/URI"), URI=text("https://portal.forger.example/verify"))
-    return add_annotation(letter.pdf, Subtype=name("/Link"), A=action)
+    cover_first_page(writer, "/Link", A=action)
 
 
-@appending_forgery
-def a_form_field(letter: GenuineLetter) -> bytes:
+@revision_forgery()
+def a_form_field(writer: Any) -> None:
     """A form field covers the deadline, and many viewers do not treat form filling as a change."""
-
-    def change(writer: Any) -> None:
-        entries = {
-            "Subtype": name("/Widget"),
-            "FT": name("/Tx"),
-            "T": text("deadline"),
-            "V": text("31 December 2036"),
-        }
-        field = writer.add_object(make_pdf_dictionary(Type=name("/Annot"), **entries))
-        writer.register_annotation(get_first_page(writer), field)
-        writer.root["/AcroForm"]["/Fields"].append(field)
-        writer.update_container(writer.root["/AcroForm"]["/Fields"])
-
-    return append_revision(letter.pdf, change)
+    field = add_annotation(writer, "/Widget", FT=name("/Tx"), T=text("deadline"), V=text("31 December 2036"))
+    writer.root["/AcroForm"]["/Fields"].append(field)
+    writer.update_container(writer.root["/AcroForm"]["/Fields"])
 
 
-def set_open_action(pdf: bytes, action: Any) -> bytes:
-    def change(writer: Any) -> None:
-        writer.root["/OpenAction"] = action
-        writer.update_root()
-
-    return append_revision(pdf, change)
+def set_open_action(writer: Any, action: Any) -> None:
+    writer.root["/OpenAction"] = action
+    writer.update_root()
 
 
-@appending_forgery
-def a_script(letter: GenuineLetter) -> bytes:
+@revision_forgery()
+def a_script(writer: Any) -> None:
     """A script runs when the letter is opened and changes what is displayed."""
     code = text("this.getField('deadline').value = '31 December 2036';")
-    return set_open_action(letter.pdf, make_pdf_dictionary(S=name("/JavaScript"), JS=code))
+    set_open_action(writer, make_pdf_dictionary(S=name("/JavaScript"), JS=code))
 
 
-@appending_forgery
-def launch_action(letter: GenuineLetter) -> bytes:
+@revision_forgery()
+def launch_action(writer: Any) -> None:
     """The letter is trusted, so the program that it launches is trusted too."""
-    return set_open_action(letter.pdf, make_pdf_dictionary(S=name("/Launch"), F=text("invoice.exe")))
+    set_open_action(writer, make_pdf_dictionary(S=name("/Launch"), F=text("invoice.exe")))
 
 
-@appending_forgery
-def altered_metadata(letter: GenuineLetter) -> bytes:
+@revision_forgery()
+def altered_metadata(writer: Any) -> None:
     """The forger controls the title that window captions and search results show."""
-
-    def change(writer: Any) -> None:
-        writer.set_info(writer.add_object(make_pdf_dictionary(Title=text("Letter of consent"))))
-
-    return append_revision(letter.pdf, change)
+    writer.set_info(writer.add_object(make_pdf_dictionary(Title=text("Letter of consent"))))
 
 
-@appending_forgery
-def altered_xmp_metadata(letter: GenuineLetter) -> bytes:
+@revision_forgery(quietly=True)
+def altered_xmp_metadata(writer: Any) -> None:
     """Archives file the letter under the date and author in its XMP packet."""
-
-    def change(writer: Any) -> None:
-        packet = make_content_stream(
-            b"<x:xmpmeta xmlns:x='adobe:ns:meta/'/>", Type=name("/Metadata"), Subtype=name("/XML")
-        )
-        writer.root["/Metadata"] = writer.add_object(packet)
-        writer.update_root()
-
-    return append_revision(letter.pdf, change, quietly=True)
+    packet = make_content_stream(
+        b"<x:xmpmeta xmlns:x='adobe:ns:meta/'/>", Type=name("/Metadata"), Subtype=name("/XML")
+    )
+    writer.root["/Metadata"] = writer.add_object(packet)
+    writer.update_root()
 
 
-def change_pages(pdf: bytes, change: Any) -> bytes:
-    """Return *pdf* with its list of pages rewritten by *change*."""
-
-    def rewrite(writer: Any) -> None:
-        pages = writer.root["/Pages"]
-        kids = change(list(pages["/Kids"]), writer)
-        pages["/Kids"] = generic.ArrayObject(kids)
-        pages["/Count"] = generic.NumberObject(len(kids))
-        writer.update_container(pages)
-
-    return append_revision(pdf, rewrite)
+def get_pages(writer: Any) -> list[Any]:
+    return list(writer.root["/Pages"]["/Kids"])
 
 
-@appending_forgery
-def swapped_pages(letter: GenuineLetter) -> bytes:
+def set_pages(writer: Any, kids: list[Any]) -> None:
+    pages = writer.root["/Pages"]
+    pages["/Kids"] = generic.ArrayObject(kids)
+    pages["/Count"] = generic.NumberObject(len(kids))
+    writer.update_container(pages)
+
+
+@revision_forgery()
+def swapped_pages(writer: Any) -> None:
     """Every page is genuine, but reordering them changes the meaning."""
-    return change_pages(letter.pdf, lambda kids, _writer: [*kids[::-1]])
+    set_pages(writer, get_pages(writer)[::-1])
 
 
-@appending_forgery
-def removed_page(letter: GenuineLetter) -> bytes:
+@revision_forgery()
+def removed_page(writer: Any) -> None:
     """Without its first page, the letter demands nothing."""
-    return change_pages(letter.pdf, lambda kids, _writer: kids[1:])
+    set_pages(writer, get_pages(writer)[1:])
 
 
-@appending_forgery
-def added_page(letter: GenuineLetter) -> bytes:
+@revision_forgery()
+def added_page(writer: Any) -> None:
     """A page of terms that nobody approved is added at the end."""
-
-    def append_page(kids: list[Any], writer: Any) -> list[Any]:
-        box = generic.ArrayObject(generic.NumberObject(n) for n in (0, 0, 595, 842))
-        page = make_pdf_dictionary(Type=name("/Page"), Parent=writer.root.raw_get("/Pages"), MediaBox=box)
-        return [*kids, writer.add_object(page)]
-
-    return change_pages(letter.pdf, append_page)
+    parent = writer.root.raw_get("/Pages")
+    page = make_pdf_dictionary(Type=name("/Page"), Parent=parent, MediaBox=make_box(0, 0, 595, 842))
+    set_pages(writer, [*get_pages(writer), writer.add_object(page)])
 
 
-@appending_forgery
-def cropped_page(letter: GenuineLetter) -> bytes:
+@revision_forgery()
+def cropped_page(writer: Any) -> None:
     """The page is cropped, so that only its upper half is visible."""
-
-    def change(writer: Any) -> None:
-        reference = get_first_page(writer)
-        half = generic.ArrayObject(generic.NumberObject(n) for n in (0, 421, 595, 842))
-        reference.get_object()["/CropBox"] = half
-        writer.mark_update(reference)
-
-    return append_revision(letter.pdf, change)
+    reference = get_first_page(writer)
+    reference.get_object()["/CropBox"] = make_box(0, 421, 595, 842)
+    writer.mark_update(reference)
 
 
 def get_attachments(writer: Any) -> Any:
@@ -217,58 +178,42 @@ def get_attachments(writer: Any) -> Any:
     return writer.root["/Names"]["/EmbeddedFiles"]["/Names"]
 
 
-@appending_forgery
-def a_changed_attachment(letter: GenuineLetter) -> bytes:
+@revision_forgery()
+def a_changed_attachment(writer: Any) -> None:
     """The pages are genuine, but the embedded list of works is replaced."""
-
-    def change(writer: Any) -> None:
-        files = get_attachments(writer)[3]["/EF"]
-        files["/F"] = writer.add_object(make_content_stream(b"number,title\r\n", Type=name("/EmbeddedFile")))
-        writer.update_container(files)
-
-    return append_revision(letter.pdf, change)
+    files = get_attachments(writer)[3]["/EF"]
+    files["/F"] = writer.add_object(make_content_stream(b"number,title\r\n", Type=name("/EmbeddedFile")))
+    writer.update_container(files)
 
 
-@appending_forgery
-def added_attachment(letter: GenuineLetter) -> bytes:
+@revision_forgery()
+def added_attachment(writer: Any) -> None:
     """An annex that nobody approved is attached to the sealed letter."""
-
-    def change(writer: Any) -> None:
-        data = writer.add_object(make_content_stream(b"Price list", Type=name("/EmbeddedFile")))
-        files = get_attachments(writer)
-        files += [
-            text("terms.txt"),
-            make_pdf_dictionary(Type=name("/Filespec"), F=text("terms.txt"), EF=make_pdf_dictionary(F=data)),
-        ]
-        writer.update_container(files)
-
-    return append_revision(letter.pdf, change)
+    data = writer.add_object(make_content_stream(b"Price list", Type=name("/EmbeddedFile")))
+    files = get_attachments(writer)
+    files += [
+        text("terms.txt"),
+        make_pdf_dictionary(Type=name("/Filespec"), F=text("terms.txt"), EF=make_pdf_dictionary(F=data)),
+    ]
+    writer.update_container(files)
 
 
-@appending_forgery
-def swapped_attachment_names(letter: GenuineLetter) -> bytes:
+@revision_forgery()
+def swapped_attachment_names(writer: Any) -> None:
     """The attachments' names are swapped, so a program that requests the record gets another file."""
-
-    def change(writer: Any) -> None:
-        files = get_attachments(writer)
-        first, second = files.raw_get(1), files.raw_get(3)
-        files[1], files[3] = second, first
-        writer.update_container(files)
-
-    return append_revision(letter.pdf, change)
+    files = get_attachments(writer)
+    first, second = files.raw_get(1), files.raw_get(3)
+    files[1], files[3] = second, first
+    writer.update_container(files)
 
 
-@appending_forgery
-def appended_validation_data(letter: GenuineLetter) -> bytes:
+@revision_forgery(quietly=True)
+def appended_validation_data(writer: Any) -> None:
     """Validation data (DSS) may be added to a signed PDF, and other content can be smuggled in with it."""
-
-    def change(writer: Any) -> None:
-        writer.root["/DSS"] = writer.add_object(
-            make_pdf_dictionary(Type=name("/DSS"), Certs=generic.ArrayObject())
-        )
-        writer.update_root()
-
-    return append_revision(letter.pdf, change, quietly=True)
+    writer.root["/DSS"] = writer.add_object(
+        make_pdf_dictionary(Type=name("/DSS"), Certs=generic.ArrayObject())
+    )
+    writer.update_root()
 
 
 @forgery(StepName.coverage, "has been appended to the letter")
@@ -283,14 +228,10 @@ def archival_copy_with_altered_content(letter: GenuineLetter) -> ForgedFile:
     return ForgedFile(pdf, make_log_proofs([b"before", canonical_json(entry)])[1])
 
 
-@appending_forgery
-def an_update_in_object_streams(letter: GenuineLetter) -> bytes:
+@revision_forgery()
+def an_update_in_object_streams(writer: Any) -> None:
     """The new text uses object and xref streams, which simple checks do not inspect."""
-
-    def change(writer: Any) -> None:
-        writer.stream_xrefs = True
-        object_stream = writer.prepare_object_stream()
-        writer.add_stream_to_page(0, writer.add_object(make_content_stream(PAINT)))
-        writer.add_object(make_pdf_dictionary(Title=text("x")), obj_stream=object_stream)
-
-    return append_revision(letter.pdf, change)
+    writer.stream_xrefs = True
+    object_stream = writer.prepare_object_stream()
+    writer.add_stream_to_page(0, writer.add_object(make_content_stream(PAINT)))
+    writer.add_object(make_pdf_dictionary(Title=text("x")), obj_stream=object_stream)

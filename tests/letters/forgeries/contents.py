@@ -5,40 +5,45 @@ from datetime import timedelta
 from typing import Any
 from unittest.mock import patch
 
-from portal.letters.pdf import letter
+from portal.audit.signed_note import Signer
+from portal.letters.pdf import letter as pdf_letter
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.record.images import iter_image_refs
 from portal.letters.record.schedule import read_schedule, write_schedule
-from portal.letters.seal.signer import seal_pdf
 from portal.letters.verification.verdict import StepName
 from portal.lib.pdf.images import read_image
 from tests.letters.forgeries import DetectedBy, ForgedFile, GenuineLetter, forgery
 from tests.letters.forgeries.genuine import (
     get_genuine_letters,
-    make_issue_entry,
-    make_log_proofs,
+    make_forged_proof,
     render_unsealed,
+    seal_as_association,
 )
 from tests.letters.forgeries.tools import add_timestamp
 from tests.letters.list_checks import PUBLISHED_LIST
 from tests.support.images import make_png
-from tests.support.letters.seal_examples import AT, LOG, get_test_sealer
+from tests.support.letters.seal_examples import AT, LOG
 
 
 def reseal_letter(letter: GenuineLetter, unsealed: bytes) -> bytes:
     """Seal with the association's key a day later, with a timestamp if the genuine letter has one."""
-    later = AT + timedelta(days=1)
-    pdf = seal_pdf(unsealed, get_test_sealer(), reason="Issued", at=later)
-    return add_timestamp(pdf, later) if letter.own.projection["seal"]["timestamped"] else pdf
+    return seal_as_association(unsealed, letter.own.projection, AT + timedelta(days=1))
 
 
-def render_with_attachments(
-    projection: Mapping[str, Any], schedule: bytes, *, embed: tuple[Mapping[str, Any], bytes]
+def reseal_mismatched(
+    letter: GenuineLetter,
+    *,
+    printed: Mapping[str, Any],
+    embedded: Mapping[str, Any],
+    schedule: bytes | None = None,
 ) -> bytes:
-    """Render the pages of one record with the embedded files of another."""
-    attachments = letter._build_attachments(LayoutContext(embed[0]), embed[1])
-    with patch.object(letter, "_build_attachments", lambda *_: attachments):
-        return render_unsealed(projection, schedule)
+    """Seal the pages of one record with the embedded files of another, which may have its own *schedule*."""
+    own = letter.own.schedule
+    attachments = pdf_letter._build_attachments(
+        LayoutContext(embedded), own if schedule is None else schedule
+    )
+    with patch.object(pdf_letter, "_build_attachments", lambda *_: attachments):
+        return reseal_letter(letter, render_unsealed(printed, own))
 
 
 def add_fake_signatory(projection: Mapping[str, Any]) -> dict[str, Any]:
@@ -56,47 +61,30 @@ def add_fake_signatory(projection: Mapping[str, Any]) -> dict[str, Any]:
 @forgery(StepName.record, "pages do not match")
 def altered_embedded_record(letter: GenuineLetter) -> bytes:
     """The pages are as approved, but programs that read the record find an extra company."""
-    edition = letter.own
-    return reseal_letter(
-        letter,
-        render_with_attachments(
-            edition.projection,
-            edition.schedule,
-            embed=(add_fake_signatory(edition.projection), edition.schedule),
-        ),
-    )
+    record = letter.own.projection
+    return reseal_mismatched(letter, printed=record, embedded=add_fake_signatory(record))
 
 
 @forgery(StepName.record, "pages do not match")
 def changed_pages(letter: GenuineLetter) -> bytes:
     """The record is as approved, but people who read the pages find an extra company."""
-    edition = letter.own
-    return reseal_letter(
-        letter,
-        render_with_attachments(
-            add_fake_signatory(edition.projection),
-            edition.schedule,
-            embed=(edition.projection, edition.schedule),
-        ),
-    )
+    record = letter.own.projection
+    return reseal_mismatched(letter, printed=add_fake_signatory(record), embedded=record)
 
 
 @forgery(StepName.record, "pages do not match")
 def merged_editions(letter: GenuineLetter) -> bytes:
     """One edition's pages embed the other's record, leaking names that are not public."""
-    edition, other = letter.own, letter.other
-    return reseal_letter(
-        letter,
-        render_with_attachments(
-            edition.projection, edition.schedule, embed=(other.projection, other.schedule)
-        ),
+    own, other = letter.own, letter.other
+    return reseal_mismatched(
+        letter, printed=own.projection, embedded=other.projection, schedule=other.schedule
     )
 
 
 @forgery(StepName.record, "pages do not match")
 def added_supporter(letter: GenuineLetter) -> bytes:
     """The pages list a supporter that never signed, and the members are untouched."""
-    projection, schedule = letter.own.projection, letter.own.schedule
+    projection = letter.own.projection
     signatories = projection["signatories"]
     supporters = signatories.get("supporters", [])
     fake = {"position": len(supporters) + 1, "names": {"en": "Harbour Giant Guild"}, "language": "en"}
@@ -105,27 +93,27 @@ def added_supporter(letter: GenuineLetter) -> bytes:
         "supporters_total": signatories.get("supporters_total", 0) + 1,
     }
     forged = {**projection, "signatories": signatories | added}
-    return reseal_letter(letter, render_with_attachments(forged, schedule, embed=(projection, schedule)))
+    return reseal_mismatched(letter, printed=forged, embedded=projection)
 
 
 @forgery(StepName.record, "pages do not match")
 def swapped_supporter(letter: GenuineLetter) -> bytes | None:
     """The pages and counts are as issued, but programs that read the record find another supporter."""
-    projection, schedule = letter.own.projection, letter.own.schedule
+    projection = letter.own.projection
     if "supporters" not in (signatories := projection["signatories"]):
         return None
     first, *rest = signatories["supporters"]
     swapped = [{**first, "names": {"en": "Harbour Giant Guild"}}, *rest]
     forged = {**projection, "signatories": {**signatories, "supporters": swapped}}
-    return reseal_letter(letter, render_with_attachments(projection, schedule, embed=(forged, schedule)))
+    return reseal_mismatched(letter, printed=projection, embedded=forged)
 
 
 @forgery(StepName.record, "pages do not match")
 def added_list_annex(letter: GenuineLetter) -> bytes:
     """The pages cite a published list that the signers never saw."""
-    projection, schedule = letter.own.projection, letter.own.schedule
+    projection = letter.own.projection
     forged = {**projection, "published_list": {**PUBLISHED_LIST, "name": "Another Shelf"}}
-    return reseal_letter(letter, render_with_attachments(forged, schedule, embed=(projection, schedule)))
+    return reseal_mismatched(letter, printed=forged, embedded=projection)
 
 
 @forgery(StepName.record, "schedule of works does not match")
@@ -209,18 +197,12 @@ def the_proof_of_another_letter(letter: GenuineLetter) -> ForgedFile:
 @forgery(StepName.log, "not signed", detected_by=DetectedBy.log)
 def a_log_of_ones_own(letter: GenuineLetter) -> ForgedFile:
     """Anyone can run a log under the association's name and prove anything with it."""
-    from portal.audit.signed_note import Signer
-
-    pdf = a_letter_that_was_never_issued(letter)
-    return ForgedFile(pdf, _make_forged_proof(letter, pdf, Signer(LOG.name, b"\x66" * 32)))
+    return _log_unissued_letter(letter, Signer(LOG.name, b"\x66" * 32))
 
 
-def _make_forged_proof(letter: GenuineLetter, pdf: bytes, signer: Any) -> str:
-    from dataclasses import replace
-
-    projection = add_fake_signatory(letter.own.projection)
-    forged = replace(letter.own, pdf=pdf, projection=projection)
-    return make_log_proofs([b"before", make_issue_entry({letter.edition: forged})], signer)[1]
+def _log_unissued_letter(letter: GenuineLetter, signer: Signer) -> ForgedFile:
+    pdf, projection = a_letter_that_was_never_issued(letter), add_fake_signatory(letter.own.projection)
+    return ForgedFile(pdf, make_forged_proof(letter, signer, pdf=pdf, projection=projection))
 
 
 # --- Detectable only with the register ---
@@ -229,8 +211,7 @@ def _make_forged_proof(letter: GenuineLetter, pdf: bytes, signer: Any) -> str:
 @forgery(None, detected_by=DetectedBy.register)
 def made_with_both_keys(letter: GenuineLetter) -> ForgedFile:
     """A forger with both the seal key and the log key can make a letter with a valid proof."""
-    pdf = a_letter_that_was_never_issued(letter)
-    return ForgedFile(pdf, _make_forged_proof(letter, pdf, LOG))
+    return _log_unissued_letter(letter, LOG)
 
 
 @forgery(None, detected_by=DetectedBy.register)

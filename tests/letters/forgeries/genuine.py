@@ -1,6 +1,8 @@
 """Five genuine letters to forge, of varied length, language and edition, sealed and logged as usual."""
 
 from collections.abc import Mapping
+from dataclasses import replace
+from datetime import datetime
 from functools import cache
 from typing import Any
 
@@ -80,16 +82,19 @@ def make_seal_facts(*, timestamped: bool) -> dict[str, object]:
     }
 
 
+def seal_as_association(unsealed: bytes, projection: Mapping[str, Any], at: datetime = AT) -> bytes:
+    """Seal with the association's key, with a timestamp if *projection* promises one."""
+    pdf = seal_pdf(unsealed, get_test_sealer(), reason="Issued", at=at)
+    return add_timestamp(pdf, at) if projection["seal"]["timestamped"] else pdf
+
+
 def make_sealed_edition(
     record: dict[str, object], works: tuple[ScheduledWork, ...], edition: EditionKind
 ) -> SealedEdition:
     """Render and seal one edition as the portal does."""
     projection, schedule = project_record(record, edition, works)
     unsealed = render_unsealed(projection, schedule)
-    pdf = seal_pdf(unsealed, get_test_sealer(), reason="Issued", at=AT)
-    if projection["seal"]["timestamped"]:
-        pdf = add_timestamp(pdf, AT)
-    return SealedEdition(pdf, unsealed, projection, schedule)
+    return SealedEdition(seal_as_association(unsealed, projection), unsealed, projection, schedule)
 
 
 def make_issue_entry(editions: dict[EditionKind, SealedEdition], **changes: object) -> bytes:
@@ -130,6 +135,12 @@ def make_log_proofs(entries: list[bytes], signer: Signer = LOG) -> list[str]:
         TlogProof(index, tuple(merkle.prove_inclusion(index, size, read)), note, entry).text()
         for index, entry in enumerate(entries)
     ]
+
+
+def make_forged_proof(letter: GenuineLetter, signer: Signer = LOG, **changes: Any) -> str:
+    """Return the proof of a log entry for the letter's edition, with these fields changed."""
+    entry = make_issue_entry({letter.edition: replace(letter.own, **changes)})
+    return make_log_proofs([b"before", entry], signer)[1]
 
 
 LETTER_SPECS = (

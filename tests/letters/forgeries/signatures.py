@@ -7,6 +7,7 @@ Meyer zu Selhausen, M. Grothe, J. Schwenk, "1 Trillion Dollar Refund: How To Spo
 import io
 import re
 from datetime import timedelta
+from hashlib import sha256
 from typing import Any
 
 from pyhanko.pdf_utils.incremental_writer import IncrementalPdfFileWriter
@@ -179,7 +180,7 @@ def sealed_by_another_key(letter: GenuineLetter) -> bytes:
 @forgery(StepName.signature, "association’s key")
 def sealed_by_another_key_under_the_right_certificate(letter: GenuineLetter) -> bytes:
     """The association's public certificate is paired with a signature from another key."""
-    other = parse_cms(seal_pdf(letter.own.unsealed, get_test_sealer("forger"), reason="Issued", at=AT))
+    other = parse_cms(sealed_by_another_key(letter))
     signature = parse_cms(letter.pdf)
     signature["content"]["signer_infos"][0]["signature"] = other["content"]["signer_infos"][0][
         "signature"
@@ -212,8 +213,6 @@ def the_right_digest_in_the_old_signature(letter: GenuineLetter) -> bytes:
     signature = parse_cms(letter.pdf)
     changed = bytearray(letter.pdf)
     changed[7] = ord("3") if changed[7] != ord("3") else ord("4")
-    from hashlib import sha256
-
     gap = get_seal_range(letter.pdf)
     digest = sha256(changed[: gap.start] + changed[gap.end :]).digest()
     for attribute in signature["content"]["signer_infos"][0]["signed_attrs"]:
@@ -248,13 +247,9 @@ def added_certificate(letter: GenuineLetter) -> bytes:
     """The forger's certificate is included, in the hope that a validator will trust it."""
     signature = parse_cms(letter.pdf)
     signature["content"]["certificates"].append(
-        parse_cms(_seal_as_forger(letter))["content"]["certificates"][0]
+        parse_cms(sealed_by_another_key(letter))["content"]["certificates"][0]
     )
     return replace_cms(letter.pdf, signature.dump(force=True))
-
-
-def _seal_as_forger(letter: GenuineLetter) -> bytes:
-    return seal_pdf(letter.own.unsealed, get_test_sealer("forger"), reason="x", at=AT)
 
 
 @forgery(StepName.signature, "unexpected trailing data")

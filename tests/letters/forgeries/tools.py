@@ -38,10 +38,15 @@ def make_content_stream(code: bytes, **more: Any) -> Any:
     return generic.StreamObject(make_pdf_dictionary(**more), stream_data=code)
 
 
+def make_box(*corners: int) -> Any:
+    return generic.ArrayObject(map(generic.NumberObject, corners))
+
+
 def make_form_xobject(code: bytes) -> Any:
     """Build a form XObject that an annotation or page can display."""
-    box = generic.ArrayObject(generic.NumberObject(n) for n in (0, 0, 595, 842))
-    return make_content_stream(code, Type=name("/XObject"), Subtype=name("/Form"), BBox=box)
+    return make_content_stream(
+        code, Type=name("/XObject"), Subtype=name("/Form"), BBox=make_box(0, 0, 595, 842)
+    )
 
 
 PAINT = b"q 1 1 1 rg 60 300 480 400 re f Q"
@@ -55,6 +60,13 @@ def get_first_page(writer: Any) -> Any:
         reference = node["/Kids"].raw_get(0)
         node = reference.get_object()
     return reference
+
+
+def add_annotation(writer: Any, subtype: str, **entries: Any) -> Any:
+    """Add an annotation to the first page, and return a reference to it."""
+    annotation = writer.add_object(make_pdf_dictionary(Type=name("/Annot"), Subtype=name(subtype), **entries))
+    writer.register_annotation(get_first_page(writer), annotation)
+    return annotation
 
 
 # --- Signatures ---
@@ -114,18 +126,16 @@ def add_timestamp(pdf: bytes, at: datetime) -> bytes:
 # --- Raw PDF ---
 
 
-def get_startxref(pdf: bytes) -> int:
-    """Return the offset of the last cross-reference section."""
-    return int(re.findall(rb"startxref\s+(\d+)", pdf)[-1])
+def format_trailer(pdf: bytes, entries: bytes, xref_offset: int) -> bytes:
+    """Return the trailer of an update to *pdf*."""
+    previous = re.findall(rb"startxref\s+(\d+)", pdf)[-1]
+    return b"trailer\n<< %s /Prev %d >>\nstartxref\n%d\n%%%%EOF\n" % (entries, int(previous), xref_offset)
 
 
 def get_first_content_number(pdf: bytes) -> int:
     """Return the object number of the first page's content stream."""
     reader: Any = PdfFileReader(io.BytesIO(pdf), strict=False)
-    node = reader.root["/Pages"]
-    while node["/Type"] == "/Pages":
-        node = node["/Kids"][0]
-    return int(node.raw_get("/Contents").idnum)
+    return int(get_first_page(reader).get_object().raw_get("/Contents").idnum)
 
 
 def make_raw_stream(code: bytes) -> bytes:
@@ -147,7 +157,7 @@ def append_raw_objects(
             b"%d 1\n%010d 00000 n \n" % (number, offset) for number, offset in offsets.items()
         )
     if trailer is not None:
-        out += b"trailer\n<< %s /Prev %d >>\nstartxref\n%d\n%%%%EOF\n" % (trailer, get_startxref(pdf), start)
+        out += format_trailer(pdf, trailer, start)
     return bytes(out)
 
 
