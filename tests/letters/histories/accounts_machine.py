@@ -10,20 +10,17 @@ from functools import partial
 
 from portal import db
 from portal.core.errors import Forbidden
-from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.members.people.replacement import AccountChoice
 from portal.members.seats.service import end_seat, list_active_seats
 from portal.people import changes
 from portal.signoffs.answers.service import submit_signoff
-from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests import service as requests
 from tests.letters.histories.accounts_model import AccountsModel
-from tests.letters.histories.people_machine import CONSENTS, STEPS, PeopleMachine
+from tests.letters.histories.people_machine import STEPS, PeopleMachine, make_approval
 from tests.letters.histories.people_model import Place
 from tests.letters.histories.people_signers import to_person
 from tests.support.actors import make_actor
-from tests.support.arguments import make_submitted
 from tests.support.factories import configure
 from tests.support.members.invitations import accept_as_invitee
 from tests.support.scenarios.replacement import run_replacement_jobs
@@ -87,13 +84,8 @@ class AccountsMachine(PeopleMachine):
     def submit(self, name: str, case: int, address: str, person_id: str):
         """Sign with the role that the user had when their session began."""
         user = {"person_id": person_id, "person_name": to_person(address).name}
-        actor, view = (
-            make_actor(Role.signatory, member_id=self.ids[name], at=self.now, **user),
-            self.rounds[case],
-        )
-        shown = DisplayedDigests(view.revision_digest, None, view.consent_digest, view.frame_digest)
-        answer = {"decision": "approve", "consents": CONSENTS, "displayed_digests": shown, "key": new_id()}
-        return db.run(submit_signoff, actor, submitted=make_submitted(round_id=view.id, **answer))
+        actor = make_actor(Role.signatory, member_id=self.ids[name], at=self.now, **user)
+        return db.run(submit_signoff, actor, submitted=make_approval(self.rounds[case]))
 
     def approve(self, place: Place) -> None:
         self.enrol(place)

@@ -1,21 +1,17 @@
 """The state of one history, and the properties that are checked after each of its steps."""
 
 import json
-from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from datetime import timedelta
 from typing import Any
 from unittest.mock import patch
-
-from hypothesis.stateful import RuleBasedStateMachine
 
 from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import PortalError
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
-from portal.letters.installation import Installation
 from portal.letters.issuance import cancellation
 from portal.letters.issuance import service as issuance
 from portal.letters.preflight import service as preflight
@@ -26,34 +22,13 @@ from portal.signoffs.signed_works.entries import list_entries
 from portal.signoffs.tally import current_signoffs
 from tests.letters.histories import oracle
 from tests.letters.histories.world import COMPANIES, JOINED, World
-from tests.signoffs.histories.base import actor_at_time, use_rolled_back_database
+from tests.signoffs.histories.base import RolledBackMachine
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.scenario import AT
 
 
-class History(RuleBasedStateMachine):
-    """Operations in a transaction that is rolled back. The test sets the four class attributes."""
-
-    database: db.Database
-    world: Any
-    installation: Installation
-    counts: Counter[str]
-    """Histories, steps and accepted or rejected operations, over the whole run."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.cleanup = ExitStack()
-        self.connection = self.cleanup.enter_context(use_rolled_back_database(self.database)).write
-
-    def teardown(self) -> None:
-        self.cleanup.close()
-
-    def actor(self, actor: Actor) -> Actor:
-        return actor_at_time(actor, self.now)
-
-    @property
-    def staff(self) -> Actor:
-        return self.actor(self.world.staff)
+class History(RolledBackMachine):
+    """Operations whose rejection is counted, not predicted."""
 
     def attempt(self, use_case: Callable[..., Any], actor: Actor, *args: Any, **kw: Any) -> Any:
         """Run an operation that the portal may reject. Return a true value if it was accepted, else None."""
@@ -199,13 +174,7 @@ class CheckedCampaign(History):
                 return
             if stage == "carried":
                 self.countersign(self.require)
-            self.require(
-                issuance.reserve_issue,
-                self.staff,
-                letter_id=self.letter_id,
-                installation=self.installation,
-                accept_empty_annex=True,
-            )
+            self.reserve_issue(self.require, self.letter_id)
         elif stage != "reserved":
             return
         self.counts["trial seals"] += 1

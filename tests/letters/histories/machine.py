@@ -7,7 +7,7 @@ history that has issued no letter by its end follows that path until it does.
 
 import sys
 from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 from functools import partial, wraps
 
 from hypothesis import assume
@@ -26,7 +26,6 @@ from portal.evidence import service as evidence
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.issuance import cancellation
-from portal.letters.issuance import service as issuance
 from portal.members.seats.authority import EvidenceUpload
 from portal.people import member_merge
 from portal.sending import late_answers
@@ -100,6 +99,10 @@ MENTION = st.sampled_from(COMPANIES).flatmap(
 
 Titles in lower case are left out: in a letter's text they may be ordinary words, and cause only a warning.
 """
+
+
+def name_consents(naming: str, listing: str, corrections: bool) -> dict:
+    return {"text": True, "mandate": True, "naming": naming, "listing": listing, "corrections": corrections}
 
 
 def step(*stages: str, **strategies):
@@ -204,10 +207,7 @@ class LetterMachine(CheckedCampaign):
                 self.vote.fix_removals()
                 self.countersign(self.attempt) or self.start_over()
             case "countersigned":
-                arguments = {"letter_id": self.letter_id, "installation": self.installation}
-                self.attempt(
-                    issuance.reserve_issue, self.staff, accept_empty_annex=True, **arguments
-                ) or self.start_over()
+                self.reserve_issue(self.attempt, self.letter_id) or self.start_over()
             case "reserved":
                 self.sealed[self.seal_and_check()] = self.vote
             case "sealed" if self.plans_changes and not self.is_supplement:
@@ -496,16 +496,9 @@ class LetterMachine(CheckedCampaign):
         return DisplayedDigests(view.revision_digest, digest, view.consent_digest, view.frame_digest)
 
     def answer(self, who: int, decision: str, consents, by_telephone: bool = False) -> bool:
-        naming, listing, allows_corrections = consents
         contents = {"decision": decision, "reason": "Not ours." if decision == "decline" else ""}
         if decision == "approve":
-            contents["consents"] = {
-                "text": True,
-                "mandate": True,
-                "naming": naming,
-                "listing": listing,
-                "corrections": allows_corrections,
-            }
+            contents["consents"] = name_consents(*consents)
         if by_telephone:
             accepted = self.record_call(self.attempt, who, **contents)
         else:
@@ -517,7 +510,7 @@ class LetterMachine(CheckedCampaign):
             self.vote.approvals.pop(who, None)
             (self.vote.declines.add if decision == "decline" else self.vote.declines.discard)(who)
             if decision == "approve":
-                self.naming[who] = naming
+                self.naming[who] = consents[0]
                 # A merge returns the survivor's list, and a returned list is not signed for.
                 is_returned = self.get_submission(who).state == "returned"
                 self.vote.approvals[who] = oracle.Approval(
@@ -525,28 +518,27 @@ class LetterMachine(CheckedCampaign):
                 )
         return bool(accepted)
 
+    def describe_call(self, who: int, at: datetime, shown: DisplayedDigests, **contents):
+        """Return the entry for what a company said by telephone about the current round."""
+        return make_offline_entry(
+            round_id=self.vote.id,
+            member_id=self.signatories[who].member_id,
+            source=OfflineAnswerSource("Ito Hana", "Head of Legal", Channel.telephone, at),
+            displayed_digests=shown,
+            uploads=[EvidenceUpload("note.txt", b"They rang.")],
+            key=new_id(),
+            **contents,
+        )
+
+    def confirm_call(self, entry):
+        scope = {"heard_id": entry.id, "expected_digest": entry.digest}
+        return self.require(offline.confirm_offline_answer, self.world.colleague, **scope)
+
     def record_call(self, run, who: int, **contents):
         """Record what a company said by telephone, and have a colleague confirm it."""
-        entry = run(
-            offline.record_offline_answer,
-            self.staff,
-            entry=make_offline_entry(
-                round_id=self.vote.id,
-                member_id=self.signatories[who].member_id,
-                source=OfflineAnswerSource("Ito Hana", "Head of Legal", Channel.telephone, self.now),
-                displayed_digests=self.get_shown(who),
-                uploads=[EvidenceUpload("note.txt", b"They rang.")],
-                key=new_id(),
-                **contents,
-            ),
-            files=self.installation.files,
-        )
-        return entry and self.require(
-            offline.confirm_offline_answer,
-            self.world.colleague,
-            heard_id=entry.id,
-            expected_digest=entry.digest,
-        )
+        call = self.describe_call(who, self.now, self.get_shown(who), **contents)
+        entry = run(offline.record_offline_answer, self.staff, entry=call, files=self.installation.files)
+        return entry and self.confirm_call(entry)
 
     @step(
         "open",
@@ -712,7 +704,6 @@ class LetterMachine(CheckedCampaign):
         who = missing[which % len(missing)]
         view = db.read(late_answers.preview_late_round, self.staff, round_id=issued.id)
         shown = replace(self.get_shown(who), consents=view.consent_digest)
-        stated = dict(zip(("naming", "listing", "corrections"), consents, strict=True))
 
         def record(at):
             return self.attempt(
@@ -720,15 +711,8 @@ class LetterMachine(CheckedCampaign):
                 self.staff,
                 partial(offline.record_offline_answer, files=self.installation.files),
                 TypedWorks(),
-                entry=make_offline_entry(
-                    round_id=issued.id,
-                    member_id=self.signatories[who].member_id,
-                    source=OfflineAnswerSource("Ito Hana", "Head of Legal", Channel.telephone, at),
-                    decision="approve",
-                    consents={"text": True, "mandate": True, **stated},
-                    displayed_digests=shown,
-                    uploads=[EvidenceUpload("note.txt", b"They rang.")],
-                    key=new_id(),
+                entry=self.describe_call(
+                    who, at, shown, decision="approve", consents=name_consents(*consents)
                 ),
             )
 
@@ -736,12 +720,7 @@ class LetterMachine(CheckedCampaign):
             assert answer.voided or not record(answer.at - timedelta(seconds=1)), "an older approval won"
         assert not record(AT), "approved before it was sent"
         if entry := record(self.now - timedelta(seconds=30)):
-            self.require(
-                offline.confirm_offline_answer,
-                self.world.colleague,
-                heard_id=entry.id,
-                expected_digest=entry.digest,
-            )
+            self.confirm_call(entry)
             self.is_supplement = True
             self.follow_round(entry.round_id)
             self.letter_id, self.vote.address, self.naming[who] = (

@@ -47,6 +47,7 @@ from portal.signoffs.rounds.closing import close_round
 from tests.letters.histories.people_model import SIGNER, Draft, Place
 from tests.letters.histories.people_signers import CheckedSigners, to_person
 from tests.support.arguments import make_submitted, sending_arguments
+from tests.support.scenario import CONSENTS
 from tests.support.scenarios.office import LETTER
 from tests.support.table_imports import import_members
 
@@ -66,12 +67,17 @@ UNPRINTED = {
     "submitted",
 }
 NEW_CASE = {"addressee": {"names": {"en": "Ministry"}}, "collects_works": True}
-CONSENTS = {"text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True}
 
 
 def build_sheet(contacts: dict[str, CompanyPerson]) -> str:
     lines = [f'"{name}",{person.name},{person.email}' for name, person in contacts.items()]
     return "\n".join(["name_en,contact_name,contact_email", *lines])
+
+
+def make_approval(view: RoundView):
+    shown = DisplayedDigests(view.revision_digest, None, view.consent_digest, view.frame_digest)
+    answer = {"decision": "approve", "consents": CONSENTS, "displayed_digests": shown, "key": new_id()}
+    return make_submitted(round_id=view.id, **answer)
 
 
 STEPS = []
@@ -386,10 +392,8 @@ class PeopleMachine(CheckedSigners):
 
     def approve(self, place: Place) -> None:
         actor, view = self.get_actor(place), self.rounds[place.case]
-        shown = DisplayedDigests(view.revision_digest, None, view.consent_digest, view.frame_digest)
         self.require(declare_authority, actor, round_id=view.id, title="Director")
-        answer = {"decision": "approve", "consents": CONSENTS, "displayed_digests": shown, "key": new_id()}
-        self.require(submit_signoff, actor, submitted=make_submitted(round_id=view.id, **answer))
+        self.require(submit_signoff, actor, submitted=make_approval(view))
         self.signed.add((place.company, place.case))
 
     def issue(self, case: int) -> bool:
@@ -401,21 +405,15 @@ class PeopleMachine(CheckedSigners):
                 self.approve(place)
         if not any(signed == case for _, signed in self.signed):
             return False
-        view, installation = self.rounds[case], self.installation
+        view = self.rounds[case]
         if self.is_open(case):
             self.require(close_round, self.staff, round_id=view.id)
         digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
         self.require(countersign_letter, self.staff, round_id=view.id, **digests)
-        self.require(
-            issuance.reserve_issue,
-            self.staff,
-            letter_id=view.letter_id,
-            installation=installation,
-            accept_empty_annex=True,
-        )
+        self.reserve_issue(self.require, view.letter_id)
         with patch.object(issuance, "seal_pdf", lambda pdf, *_, **__: pdf):
             issue_id = db.fetch(letters.find_letter_issue, view.letter_id).id
-            issuance.seal_issue(self.staff, issue_id=issue_id, installation=installation)
+            issuance.seal_issue(self.staff, issue_id=issue_id, installation=self.installation)
         self.issued.add(case)
         self.model.drafts.pop(view.letter_id, None)
         self.read_mail()

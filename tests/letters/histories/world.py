@@ -8,18 +8,14 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.participation import answer_invitation, invite_members
 from portal.core.actor import Actor, system_actor
-from portal.core.ids import new_id
-from portal.core.permissions import Role
-from portal.identity.people.service import create_person
 from portal.members.registry.service import create_member
 from portal.members.registry.validation import MemberRow
-from portal.members.seats.service import add_seat
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.lists.service import replace_rows
 from portal.works.submissions.service import submit_list
-from tests.support.actors import make_actor
+from tests.signoffs.histories.base import add_user
 from tests.support.db_snapshots import fill_or_restore
-from tests.support.scenario import AT, STAFF, build_scenario
+from tests.support.scenario import AT, build_scenario
 
 
 @dataclass(frozen=True)
@@ -43,9 +39,7 @@ COMPANIES = (
     Company("Hibari Books", "雲雀書房", ("Fox Almanac", "Quiet Volcano", "Indigo Stairs")),
 )
 JOINED = 4
-"""How many companies have joined and submitted their first two works at the start."""
-REGISTERED = 4
-"""How many companies are in the registry at the start."""
+"""How many companies are registered, have joined and have submitted their first two works at the start."""
 TITLE = {"en": "Fable Video"}
 ADDRESSEE = {"names": {"en": "Example Motion Labs, Inc."}, "address": {"en": ["100 Invention Way"]}}
 
@@ -69,8 +63,8 @@ def make_world() -> World:
 def _build_world() -> World:
     scenario = build_scenario(0, 1)
     staff = scenario.staff
-    colleague = db.run(_add_user, system_actor(AT), None, STAFF)
-    signatories = tuple(db.run(register_company, staff, company) for company in COMPANIES[:REGISTERED])
+    colleague = db.run(add_user, system_actor(AT), None, "Sato Jiro", "en")
+    signatories = tuple(db.run(register_company, staff, company) for company in COMPANIES[:JOINED])
     campaign = db.run(campaigns.create_campaign, staff, title=TITLE, addressee=ADDRESSEE, summary=TITLE)
     for company, signatory in zip(COMPANIES[:JOINED], signatories, strict=False):
         scope = {"campaign_id": campaign.id, "member_id": signatory.member_id}
@@ -91,16 +85,7 @@ def register_company(session: Session, actor: Actor, company: Company) -> Actor:
         slug=slug,
         contact_email=f"legal@{slug}.example",
     )
-    return _add_user(session, actor, create_member(session, actor, row=row).id, [Role.signatory])
-
-
-def _add_user(session: Session, actor: Actor, member_id: str | None, roles) -> Actor:
-    person = create_person(
-        session, actor, email=f"{new_id()}@example.example", name="Sato Jiro", language="en"
-    )
-    authority = {"authority": "Director"} if member_id else {}
-    add_seat(session, actor, person_id=person.id, member_id=member_id, roles=roles, **authority)
-    return make_actor(*roles, member_id=member_id, person_id=person.id, person_name=person.name, at=AT)
+    return add_user(session, actor, create_member(session, actor, row=row).id, "Sato Jiro", "en")
 
 
 def build_rows(titles) -> list[WorkRow]:

@@ -7,12 +7,14 @@ creating a database for each history.
 
 import re
 import tomllib
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any
 
+from hypothesis.stateful import RuleBasedStateMachine
 from sqlalchemy import event
 from sqlalchemy.orm import Session, sessionmaker
 
@@ -26,6 +28,8 @@ from portal.drafting import working_copy
 from portal.drafting.composition.brief import brief_from_json
 from portal.drafting.wizard import examples
 from portal.identity.people.service import create_person
+from portal.letters.installation import Installation
+from portal.letters.issuance import service as issuance
 from portal.members.seats.service import add_seat
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.lists.service import replace_rows
@@ -87,29 +91,8 @@ def make_world() -> HistoryWorld:
 def _build_world() -> HistoryWorld:
     scenario = build_scenario(COMPANIES, OFFICERS)
 
-    def colleague(session: Session, actor: Actor, member_id: str) -> Actor:
-        person = create_person(
-            session, actor, email=f"{new_id()}@example.example", name="同僚 二郎", language="ja"
-        )
-        add_seat(
-            session,
-            actor,
-            person_id=person.id,
-            member_id=member_id,
-            roles=[Role.signatory],
-            authority="Director",
-        )
-        return make_actor(Role.signatory, member_id=member_id, person_id=person.id, person_name=person.name)
-
-    def secretary(session: Session, actor: Actor) -> Actor:
-        person = create_person(
-            session, actor, email=f"{new_id()}@example.example", name="事務 次郎", language="ja"
-        )
-        add_seat(session, actor, person_id=person.id, member_id=None, roles=STAFF)
-        return make_actor(*STAFF, person_id=person.id, person_name=person.name)
-
     people = tuple(
-        (scenario.signatories[member_id], db.run(colleague, scenario.staff, member_id))
+        (scenario.signatories[member_id], db.run(add_user, scenario.staff, member_id))
         for member_id in scenario.member_ids
     )
     first_day, midway = (
@@ -120,13 +103,21 @@ def _build_world() -> HistoryWorld:
     db.run(publish_texts, scenario.staff, letter_id=midway.letter_id, texts=reword_texts(texts, "A"))
     return HistoryWorld(
         scenario.staff,
-        db.run(secretary, scenario.staff),
+        db.run(add_user, scenario.staff, None, "事務 次郎"),
         tuple(scenario.officers),
         people,
         first_day,
         midway,
         texts,
     )
+
+
+def add_user(session: Session, actor: Actor, member_id: str | None, name="同僚 二郎", language="ja") -> Actor:
+    """Add a signatory of this member, or a staff user if it is None."""
+    person = create_person(session, actor, email=f"{new_id()}@example.example", name=name, language=language)
+    roles, authority = ([Role.signatory], {"authority": "Director"}) if member_id else (STAFF, {})
+    add_seat(session, actor, person_id=person.id, member_id=member_id, roles=roles, **authority)
+    return make_actor(*roles, member_id=member_id, person_id=person.id, person_name=person.name, at=AT)
 
 
 def _build_starting_campaign(
@@ -224,21 +215,35 @@ class SingleConnectionDatabase(db.Database):
         """Do nothing: the caller owns the connection."""
 
 
-@contextmanager
-def use_rolled_back_database(database: db.Database) -> Iterator[SingleConnectionDatabase]:
-    """Use *database* inside a transaction that is rolled back on exit."""
-    with database.write.connect() as connection:
-        outer = connection.begin()
-        shared = SingleConnectionDatabase(database, connection)
-        db.set_database(shared)
-        try:
-            yield shared
-        finally:
-            db.set_database(database)
-            outer.rollback()
+class RolledBackMachine(RuleBasedStateMachine):
+    """A history in a transaction that is rolled back. The test sets the first four attributes on the class."""
 
+    database: db.Database
+    world: Any
+    installation: Installation
+    counts: Counter[str]
+    """Histories, steps and accepted or rejected operations over a whole run, to show that it was not trivial."""
+    now: datetime
 
-def actor_at_time(actor: Actor, now: datetime) -> Actor:
-    """Return the actor at time *now*, with a fresh step-up authentication."""
-    assert actor.proof is not None
-    return replace(actor, at=now, proof=replace(actor.proof, at=now))
+    def __init__(self) -> None:
+        super().__init__()
+        self.connection = self.database.write.connect()
+        self.connection.begin()
+        db.set_database(SingleConnectionDatabase(self.database, self.connection))
+
+    def teardown(self) -> None:
+        db.set_database(self.database)
+        self.connection.close()  # This rolls back.
+
+    def actor(self, actor: Actor) -> Actor:
+        """Return the actor at the history's current time, with a fresh step-up authentication."""
+        return replace(actor, at=self.now, proof=replace(actor.proof, at=self.now))
+
+    @property
+    def staff(self) -> Actor:
+        return self.actor(self.world.staff)
+
+    def reserve_issue(self, run: Callable[..., Any], letter_id: str) -> Any:
+        """Number the letter. *run* takes a use case, its actor and its arguments."""
+        arguments = {"letter_id": letter_id, "installation": self.installation, "accept_empty_annex": True}
+        return run(issuance.reserve_issue, self.staff, **arguments)

@@ -18,7 +18,7 @@ from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.receipts.document import DisplayedDigests, verify_receipt
 from portal.signoffs.tally import current_signoffs, get_verdict, list_late_withdrawals, list_signoff_history
 from portal.works.submissions.latest import get_latest_submission
-from tests.signoffs.histories.base import COMPANIES, HistoryWorld, SingleConnectionDatabase
+from tests.signoffs.histories.base import COMPANIES, HistoryWorld, RolledBackMachine
 from tests.signoffs.histories.expected import CampaignModel
 from tests.signoffs.histories.vote import APPROVALS, AnswerContent, RoundModel
 
@@ -26,10 +26,9 @@ NAMING_BY_EDITION = {"public": {"public"}, "addressee": {"public", "addressee"}}
 """The naming consents that allow a member to be named in each edition."""
 
 
-class InvariantChecks:
+class InvariantChecks(RolledBackMachine):
     """Invariant checks and inspection helpers for `CampaignStateMachine`."""
 
-    shared_db: SingleConnectionDatabase
     world: HistoryWorld
     model: CampaignModel
     round_ids: list[str]
@@ -37,7 +36,6 @@ class InvariantChecks:
     issues: dict[str, str]
     supporter_ids: set[str]
     campaign_id: str
-    staff: Any
     of: Any
     steps = waits = 0
     last_fingerprint: object = None
@@ -46,13 +44,13 @@ class InvariantChecks:
     def count_log_and_messages(self) -> tuple[int, int]:
         """Return the audit log's size and the number of messages. Every action increases one of them."""
         query = "SELECT (SELECT max(size) FROM log_head), (SELECT count(*) FROM message)"
-        log, messages = self.shared_db.write.exec_driver_sql(query).one()
+        log, messages = self.connection.exec_driver_sql(query).one()
         return log, messages
 
     def logged_since(self, before: tuple[int, int]) -> list[str]:
         """Return the kinds of the log entries added since *before*."""
         query = f"SELECT kind FROM log_entry WHERE position >= {before[0]} ORDER BY position"
-        return list(self.shared_db.write.exec_driver_sql(query).scalars())
+        return list(self.connection.exec_driver_sql(query).scalars())
 
     def member(self, who: int) -> str:
         """Return the id of the member with index *who*."""

@@ -2,6 +2,7 @@
 
 from contextlib import suppress
 from datetime import timedelta
+from functools import partial
 from typing import Any
 
 import pytest
@@ -287,15 +288,7 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         expected_errors, letter_id = self.model.errors_for_issuing(), self.letter_ids[-1]
         if self.list_counted(len(self.round_ids) - 1, "waits"):
             expected_errors.add(CONFLICT)
-        result = self.attempt(
-            expected_errors,
-            issuance.reserve_issue,
-            self.staff,
-            letter_id=letter_id,
-            installation=self.installation,
-            accept_empty_annex=True,
-        )
-        if result:
+        if result := self.reserve_issue(partial(self.attempt, expected_errors), letter_id):
             self.model.issue()
             assert self.issues.setdefault(letter_id, result.id) == result.id, "a second letter"
             self.check_record(result)

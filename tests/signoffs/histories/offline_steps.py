@@ -16,7 +16,7 @@ from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from tests.signoffs.histories.expected import CONFLICT, FORBIDDEN
 from tests.signoffs.histories.setup_steps import BaseCampaignMachine
 from tests.signoffs.histories.strategies import ANSWER, MEMBER_INDEX
-from tests.signoffs.histories.vote import AnswerContent, RoundModel
+from tests.signoffs.histories.vote import AnswerContent, DisplayedState
 from tests.support.arguments import make_offline_entry
 
 FILES = SimpleNamespace(put=digest_bytes)
@@ -25,14 +25,15 @@ FILES = SimpleNamespace(put=digest_bytes)
 class OfflineAnswerRules(BaseCampaignMachine):
     """Rules in which one staff user records an answer and another confirms it."""
 
-    def errors_for_offline_answer(self, vote: RoundModel, who: int, at: datetime) -> set[str]:
-        """Return an error if the member has answered directly or has given a later answer."""
+    def errors_for_offline_answer(self, who: int, screen: DisplayedState, at: datetime) -> set[str]:
+        """Return the errors for any answer, and one if the member has answered directly or later."""
+        vote, errors = self.model.votes[screen.vote], self.model.errors_for_answer(who, screen)
         last = vote.actions.get(who, [None])[-1]
         if last is None:
-            return set()
+            return errors
         is_own = last.voice is not None and not last.is_offline
         has_lapsed = self.has_link and vote.validity(who, last, self.model.now) == "stale"
-        return {CONFLICT} if (is_own and not has_lapsed) or at < last.at else set()
+        return errors | {CONFLICT} if (is_own and not has_lapsed) or at < last.at else errors
 
     @precondition(lambda self: self.screens)
     @rule(who=MEMBER_INDEX, person=st.integers(0, 1), content=ANSWER)
@@ -43,9 +44,7 @@ class OfflineAnswerRules(BaseCampaignMachine):
         screen, shown = self.screens[who]
         vote = self.model.votes[screen.vote]
         at = self.model.now - timedelta(seconds=1)
-        expected_errors = self.model.errors_for_answer(who, screen) | self.errors_for_offline_answer(
-            vote, who, at
-        )
+        expected_errors = self.errors_for_offline_answer(who, screen, at)
         result = self.attempt(
             expected_errors or ({CONFLICT} if who in vote.offline_answers else set()),
             offline.record_offline_answer,
@@ -82,9 +81,7 @@ class OfflineAnswerRules(BaseCampaignMachine):
         vote, round_id = self.model.votes[-1], self.round_ids[-1]
         who = sorted(vote.offline_answers)[which % len(vote.offline_answers)]
         entered_by, answer, screen, at = vote.offline_answers[who]
-        expected_errors = self.model.errors_for_answer(who, screen) | self.errors_for_offline_answer(
-            vote, who, at
-        )
+        expected_errors = self.errors_for_offline_answer(who, screen, at)
         expected_errors |= {FORBIDDEN} if person == entered_by else set()
         pending = [
             entry
@@ -107,7 +104,7 @@ class OfflineAnswerRules(BaseCampaignMachine):
             self.sent[key] = answer
             if answer.naming and not answer.listing:
                 assert receipt.signoff.consents.listing is None, "a choice was invented"
-                self.seen["no listing choice"] += 1
+                self.counts["no listing choice"] += 1
 
     @precondition(lambda self: self.model.vote and self.has_link)
     @rule(who=MEMBER_INDEX, corrections=st.booleans())

@@ -43,7 +43,7 @@ class RoundChangeRules(BaseCampaignMachine):
         )
         if result:
             vote.deadline, vote.is_paused = later, False
-            self.seen["earlier deadline"] += is_shortened
+            self.counts["earlier deadline"] += is_shortened
 
     @precondition(lambda self: self.model.vote)
     @rule()
@@ -63,7 +63,7 @@ class RoundChangeRules(BaseCampaignMachine):
             assert result.sent == len(due)
             for times in due:
                 times.append(now)
-            self.seen["reminded"] += result.sent
+            self.counts["reminded"] += result.sent
 
     @precondition(lambda self: self.model.vote and self.model.over(self.model.vote))
     @rule(hours=st.sampled_from([72, 24, 0]))
@@ -75,7 +75,7 @@ class RoundChangeRules(BaseCampaignMachine):
         terms = {"round_id": self.round_ids[-1], "deadline": deadline, "reason": "One more answer."}
         if self.attempt(errors, reopen_round, self.staff, "signoffs:round:reopened", **terms):
             self.model.reopen(vote, deadline)
-            self.seen["reopened again"] += vote.reopenings > 1
+            self.counts["reopened again"] += vote.reopenings > 1
 
     @precondition(lambda self: self.model.vote)
     @rule(shows=st.sampled_from(VISIBILITY_LEVELS))

@@ -4,22 +4,19 @@ Every action calls a service function. It must succeed exactly when the model pr
 rejected action must change nothing. The checks in `invariants` run after each step.
 """
 
-from collections import Counter
 from collections.abc import Callable
-from contextlib import ExitStack
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any
 
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
+from hypothesis.stateful import initialize, precondition, rule
 
 from portal import db
 from portal.campaigns.participation import answer_invitation, invite_members
-from portal.core.actor import Actor, system_actor
+from portal.core.actor import Actor
 from portal.core.errors import PortalError
 from portal.core.ids import new_id
 from portal.drafting import service as drafting
-from portal.members.registry.service import get_association, set_association
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.rounds.closing import abandon_letter
@@ -30,14 +27,11 @@ from portal.works.submissions.service import submit_list
 from tests.signoffs.histories.base import (
     BRIEF,
     ROWS,
-    HistoryWorld,
-    actor_at_time,
     build_company_works,
     get_company_category,
     get_company_weight,
     publish_texts,
     reword_texts,
-    use_rolled_back_database,
 )
 from tests.signoffs.histories.expected import CampaignModel, ExpectedLetter, ExpectedMember
 from tests.signoffs.histories.invariants import InvariantChecks
@@ -58,25 +52,17 @@ NEXT_LIST_STEP = {
 """The next action for a works list in each state."""
 
 
-class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
-    """A campaign up to its first round. The test sets ``world``, ``installation`` and ``database``."""
-
-    world: HistoryWorld
-    installation: Any
-    database: db.Database
-    seen: Counter[str]
-    """Counts of the actions across all histories in a run, to show that they were not trivial."""
+class BaseCampaignMachine(InvariantChecks):
+    """A campaign up to its first round."""
 
     def __init__(self) -> None:
         super().__init__()
-        self.end = ExitStack()
-        self.shared_db = self.end.enter_context(use_rolled_back_database(self.database))
-        self.seen["histories"] += 1
+        self.counts["histories"] += 1
 
     def teardown(self) -> None:
-        self.end.close()
-        self.seen["steps"] += self.steps
-        self.seen["whole histories"] += self.steps >= STEPS
+        super().teardown()
+        self.counts["steps"] += self.steps
+        self.counts["whole histories"] += self.steps >= STEPS
 
     @initialize(
         midway=st.sampled_from([True, True, False]),
@@ -108,7 +94,7 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
         self.issues: dict[str, str] = {}
         if two_people:
             self.model.two_people = True
-            db.run(enable_two_person_rule, system_actor(self.model.now))
+            configure(two_people=True)
         self.has_link, self.supporter_ids = has_link, set()
         configure(assurance="standard" if has_link else "strict")
 
@@ -118,13 +104,9 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
 
     # --- Helpers ---
 
-    def actor(self, who: Actor) -> Actor:
-        """Return the actor at the model's current time."""
-        return actor_at_time(who, self.model.now)
-
     @property
-    def staff(self) -> Actor:
-        return self.actor(self.world.staff)
+    def now(self) -> datetime:
+        return self.model.now
 
     def staff_user(self, person: int) -> Actor:
         """Return one of the two staff actors."""
@@ -153,7 +135,7 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
             result = db.run(use_case, actor, **kw)
         except PortalError as error:
             rejection = error
-        self.seen[f"not {name}" if rejection else name] += 1
+        self.counts[f"not {name}" if rejection else name] += 1
         if rejection is not None:
             assert rejection.code in expected_errors, f"{name} was rejected: {rejection.code}, {rejection}"
             assert self.count_log_and_messages() == before, "a rejected action left changes behind"
@@ -269,17 +251,3 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
         screen = self.model.screen(who)
         assert screen is not None
         self.screens[who] = (screen, db.read(self.shown, self.staff, who))
-
-
-def enable_two_person_rule(session: Any, actor: Actor) -> None:
-    """Turn on the association's two-person rule."""
-    association = get_association(session)
-    set_association(
-        session,
-        actor,
-        names=association.names,
-        code=association.code,
-        address=association.address,
-        contact=association.contact,
-        choices={"two_people": True},
-    )

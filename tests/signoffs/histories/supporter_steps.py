@@ -127,7 +127,7 @@ class SupporterRules(BaseCampaignMachine):
         self.applicants.append(
             Applicant(request_id, organisation, texts["name"], who, signoff.screen.vote, signoff)
         )
-        self.seen["ask_to_sign"] += 1
+        self.counts["ask_to_sign"] += 1
 
     @precondition(lambda self: self.list_applicants("pending"))
     @rule(which=_INDEX, decision=_DECISION)
@@ -232,7 +232,7 @@ class SupporterRules(BaseCampaignMachine):
         assert (after.total, after.supporter_total) == (before.total, before.supporter_total + 1)
         self.check_supporters_named(supplement.id, [one])
         one.state = "added"
-        self.seen["countersign_and_add"] += 1
+        self.counts["countersign_and_add"] += 1
 
     # --- Supporters ---
 
@@ -264,7 +264,7 @@ class SupporterRules(BaseCampaignMachine):
             if self.attempt(errors, withdraw_signoff, actor, round_id=round_id, key=new_id()):
                 self.model.close_if_overdue(vote)
                 supporter.state = "withdrawn"
-                self.seen["supporter withdrew"] += 1
+                self.counts["supporter withdrew"] += 1
         elif not self.model.over(vote):
             view, signoff = (
                 db.read(signoffs.get_round, actor, round_id=round_id),
@@ -282,7 +282,7 @@ class SupporterRules(BaseCampaignMachine):
                 set(), submit_signoff, actor, "signoffs:signoff:placed", submitted=make_submitted(**answer)
             )
             supporter.state, supporter.signoff = "accepted", signoff
-            self.seen["supporter signed again"] += 1
+            self.counts["supporter signed again"] += 1
 
     def carry_over_applicants(self) -> None:
         """Apply a new round: supporters must sign again, and requests for another text lapse."""
@@ -290,7 +290,7 @@ class SupporterRules(BaseCampaignMachine):
             entry.vote = len(self.model.votes) - 1
             if entry.state != "pending":
                 entry.state = "asked again"
-                self.seen["supporter asked again"] += 1
+                self.counts["supporter asked again"] += 1
                 continue
             entry.state = self.select(SignOnRequest.state, id=entry.id)  # Changed terms end a request too.
             assert entry.state == "lapsed" or entry.signoff.screen.wording == self.model.votes[-1].wording
@@ -343,7 +343,7 @@ class SupporterRules(BaseCampaignMachine):
                 entry.organisation for entry in unaccepted if entry.who is None
             ]
             for table in _TABLES_WITH_NAMES:
-                rows = self.shared_db.write.exec_driver_sql(f'SELECT * FROM "{table}"')
+                rows = self.connection.exec_driver_sql(f'SELECT * FROM "{table}"')
                 stored = str([tuple(row) for row in rows])
                 assert [text for text in texts if text in stored] == [], f"in {table} before acceptance"
 

@@ -51,7 +51,7 @@ def make_machine_class(test_database, test_installation):
     """Return a state machine class that uses this database and installation."""
 
     class ConfiguredMachine(CampaignStateMachine):
-        database, world, installation, seen = test_database, make_world(), test_installation, Counter()
+        database, world, installation, counts = test_database, make_world(), test_installation, Counter()
 
     return ConfiguredMachine
 
@@ -64,7 +64,7 @@ def test_random_campaign_histories_match_reference_model(database, installation,
     machine_class = make_machine_class(database, installation)
 
     def run(number, histories=HISTORIES_PER_SEED):
-        machine_class.seen.clear()
+        machine_class.counts.clear()
         run_settings = settings(
             max_examples=histories,
             stateful_step_count=STEPS,
@@ -73,7 +73,7 @@ def test_random_campaign_histories_match_reference_model(database, installation,
             phases=(Phase.generate, Phase.shrink),
         )
         run_state_machine_as_test(seed(number)(machine_class), settings=run_settings)
-        return Counter(machine_class.seen)
+        return Counter(machine_class.counts)
 
     if SOAK:
         soak.run_soak_batch("sqlite" if database.is_sqlite else "postgresql", batch, run)
@@ -144,7 +144,7 @@ def test_earlier_deadline_leaves_the_objection_period(sqlite_database, installat
         ("correct_recipient", 48), ("extend", -30), ("extend", -12), ("object_to_correction", 0), ("wait", 50, True),
     ]  # fmt: skip
     replay(machine_class, steps)
-    assert machine_class.seen["not extend_round"] == machine_class.seen["earlier deadline"] == 1
+    assert machine_class.counts["not extend_round"] == machine_class.counts["earlier deadline"] == 1
 
 
 def test_repeating_a_reverted_correction_does_not_erase_an_objection(sqlite_database, installation):
@@ -191,7 +191,7 @@ def test_supporters_from_request_to_late_addition_match_reference_model(database
         ("after_issue", "sealed"), ("review_request", -1, "accept"),
     ]  # fmt: skip
     replay(machine_class, steps)
-    assert machine_class.seen.keys() >= {
+    assert machine_class.counts.keys() >= {
         "accept_requests", "not accept_requests", "reject_requests", "accept_for_member", "not accept_for_member",
         "supporter withdrew", "supporter signed again", "countersign_and_add",
     }  # fmt: skip
