@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from _pytest.assertion import rewrite
 from hypothesis.internal.conjecture import providers
+from hypothesis.internal.entropy import deterministic_PRNG
 
 from tests.support.tiers import SOAK, is_module_left_out
 
@@ -25,6 +26,9 @@ def pytest_configure(config: pytest.Config) -> None:
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection(session: pytest.Session) -> None:
     """Pause garbage collection, and divide the rewriting of assertions between the workers."""
+    # Register Hypothesis's generator now: it warns if the object that holds it has been frozen.
+    with deterministic_PRNG():
+        pass
     gc.disable()
     config = session.config
     worker = getattr(config, "workerinput", None)
