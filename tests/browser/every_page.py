@@ -9,13 +9,6 @@ from portal.api.v1 import OPERATIONS
 from tests.browser.checks import PageChecks
 from tests.browser.walk import WalkResult, has_scenes
 
-pytestmark = [
-    pytest.mark.soak,
-    pytest.mark.browser,
-    pytest.mark.slow,
-    pytest.mark.timeout(7200),
-]
-
 EXEMPT_ENDPOINTS = {
     **{
         f"v1.{name}": "for API clients" for name, operation in OPERATIONS.items() if operation.method == "GET"
@@ -83,6 +76,10 @@ EXEMPT_ENDPOINTS = {
 }
 
 
+@pytest.mark.soak
+@pytest.mark.browser
+@pytest.mark.slow
+@pytest.mark.timeout(7200)
 class EveryPage(PageChecks):
     """The checks for one language, which a subclass sets."""
 

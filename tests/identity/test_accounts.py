@@ -45,7 +45,7 @@ def user(database):
 
 
 @pytest.fixture
-def browser(app):
+def browser(user, app):
     signed_in = AccountBrowser(app)
     signed_in.sign_in(EMAIL, PASSWORD)
     return signed_in

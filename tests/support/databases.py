@@ -203,12 +203,11 @@ def database(request: pytest.FixtureRequest) -> Iterator[db.Database]:
 @pytest.fixture(params=["sqlite", pytest.param("postgres", marks=pytest.mark.postgres)])
 def empty_database(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[db.Database]:
     """Yield a database without tables."""
+    load_models()
     is_sqlite = request.param == "sqlite"
-    database = db.Database(
-        f"sqlite:///{tmp_path / 'empty.db'}" if is_sqlite else empty_postgres(request, "m" + new_id())
-    )
-    yield database
-    database.dispose()
+    url = f"sqlite:///{tmp_path / 'empty.db'}" if is_sqlite else empty_postgres(request, "m" + new_id())
+    with use_database(db.Database(url)) as database:
+        yield database
 
 
 def stamp_revision(database: db.Database, revision: str | None = "head") -> None:
