@@ -11,6 +11,7 @@ from email import message_from_bytes, policy
 from functools import cached_property
 from pathlib import Path
 from typing import Any, NamedTuple, Self
+from urllib.parse import urldefrag, urljoin
 from weakref import WeakKeyDictionary
 
 import lxml.html
@@ -138,7 +139,7 @@ class Page:
         The URL may be one that a button puts in place of the form's.
         """
         for form in self.html.xpath("//form[@method='post']"):
-            urls = (form.action or self.url, *form.xpath(".//@formaction"))
+            urls = map(self._resolve, (form.action, *form.xpath(".//@formaction")))
             url = next((url for url in urls if re.search(action, url)), None)
             offered = form.xpath(".//@name | //*[@form=$id]/@name", id=form.get("id", ""))
             if url is not None and set(names) <= set(offered):
@@ -158,7 +159,10 @@ class Page:
         if isinstance(button, str):
             button = self.find_button(button)
         form, own = get_form(button), {button.get("name"): button.get("value")} if button.get("name") else {}
-        return Form(button.get("formaction") or form.action or self.url, read_form(form) | own)
+        return Form(self._resolve(button.get("formaction") or form.action), read_form(form) | own)
+
+    def _resolve(self, action: str | None) -> str:
+        return urldefrag(urljoin(self.url, action)).url
 
     def __str__(self) -> str:
         return f"{self.url}: {get_text(self.html)[:3000]}"
