@@ -73,7 +73,7 @@ def test_seal_health_reports_upcoming_expiry_and_a_missing_key_file(tmp_path):
 def test_missing_seal_file_is_reported_before_a_vote_opens(site, tmp_path):
     path = f"/drafts/{site.scenario.letter_id}/review"
     assert "Seal file" not in site.get(site.scenario.staff, path)
-    (tmp_path / "data/keys/seal.p12").unlink()
+    (tmp_path / "keys/seal.p12").unlink()
     page = site.get(site.scenario.staff, path)
     assert "not found" in page
     assert "not found" in site.post(site.scenario.staff, path, 409, **read_review_form(page), send="1").text
