@@ -14,8 +14,8 @@ from portal.drafting.imports import reader
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.web.installation import current_files
 from tests.journeys.people import place_cursor
-from tests.support.drafting.letters import upload_pdf
 from tests.support.drafting.word_editor import WordSimulator
+from tests.support.drafting.working_copy import upload_pdf
 from tests.support.pdf_files import make_pdf
 from tests.support.scenario import build_scenario
 from tests.support.scenarios.shared_draft import SharedDraft

@@ -161,8 +161,8 @@ def test_nothing_is_sent_if_the_readers_changed_since_the_preview(issued):
 
 @pytest.mark.variation
 @pytest.mark.parametrize("is_issued", [False, True])
-def test_supporters_are_emailed_only_if_ticked(request, is_issued):
-    letter = Unticking(request)
+def test_supporters_are_emailed_only_if_ticked(app, office, is_issued):
+    letter = Unticking(app, office)
     desk = Desk(letter.office)
     desk.accept(desk.ask("Nova"))
     desk.issue(letter.app) if is_issued else desk.close()
@@ -173,8 +173,7 @@ def test_supporters_are_emailed_only_if_ticked(request, is_issued):
 
 
 @pytest.mark.variation
-def test_copied_colleague_is_emailed_but_not_a_removed_or_disabled_signer(request):
-    office = Unticking(request).office
+def test_copied_colleague_is_emailed_but_not_a_removed_or_disabled_signer(office):
     letter_id, message = send_to_mixed_signers(office).letter_id, SignatoryMessage(TEXTS, to_unanswered=True)
     assert db.read(preview_message, office.staff, letter_id=letter_id, message=message).unreachable
     send(office.staff, letter_id, to_unanswered=True)
@@ -194,8 +193,8 @@ def test_replaced_signer_gets_none(database, make_scenario):
 
 
 @pytest.mark.variation
-def test_company_that_is_no_longer_asked_gets_none(request):
-    letter = Unticking(request)
+def test_company_that_is_no_longer_asked_gets_none(app, office):
+    letter = Unticking(app, office)
     letter.circulate()
     letter.send(letter.save_signers({"Acme, Inc.": False}))
     assert send(letter.staff, letter.round.letter_id, to_unanswered=True) == 3
@@ -230,8 +229,8 @@ def test_addresses_expire_with_the_outbox_and_the_record_has_none(issued):
 
 
 @pytest.mark.parametrize("is_statement", [False, pytest.param(True, marks=pytest.mark.variation)])
-def test_page_previews_sends_once_in_each_language_and_records(request, is_statement):
-    letter = Unticking(request)
+def test_page_previews_sends_once_in_each_language_and_records(app, office, is_statement):
+    letter = Unticking(app, office)
     office, client = letter.office, letter.client
     if is_statement:
         imported = import_text(LETTER, markdown=True)

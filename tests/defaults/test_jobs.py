@@ -54,6 +54,7 @@ JOBS = [
         if hasattr(job, way)
     ],
 )
+@pytest.mark.usefixtures("app", "sqlite_database")
 def test_default_result_is_right(request, job, way):
     attempt = job(request)
     getattr(attempt, way)()

@@ -32,7 +32,7 @@ from tests.support.letters.form_records import strip_headers_and_footers
 from tests.support.pdf.examples import make_sample_letter
 from tests.support.pdf.poppler import extract_pdf_pages
 from tests.support.scenario import SignoffScenario
-from tests.support.scenarios.editor_form import get_form_fields
+from tests.support.scenarios.shared_draft import get_form_fields
 
 pytestmark = [
     pytest.mark.hostile("a text that is more than its words"),

@@ -5,7 +5,7 @@ import io
 import pytest
 
 from tests.support.client import submit
-from tests.support.sending.link_visitor import circulate
+from tests.support.scenarios.office import circulate
 from tests.support.sessions import client_with
 from tests.support.signoffs.requests import latest_token, start_code_session
 

@@ -22,8 +22,8 @@ from tests.faults.clients import PortalResponse, SocketClient, Unacknowledged, c
 from tests.faults.workload import SimulatedUsers
 from tests.support.client import hidden_fields
 from tests.support.scenarios.link_signer import read_defaults
+from tests.support.sending.review_page import read_review_form
 from tests.support.sessions import next_code
-from tests.support.signoffs.review_form import read_review_form
 
 COMPANIES = 8
 EMAILS = tuple(f"signer{index}@company{index}.example" for index in range(COMPANIES))

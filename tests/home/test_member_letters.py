@@ -13,7 +13,7 @@ from tests.support.client import hidden_fields, submit
 from tests.support.factories import configure
 from tests.support.rows import update
 from tests.support.sessions import client_for, client_with
-from tests.support.signoffs.mailbox import sign_in
+from tests.support.signoffs.code_sessions import sign_in
 from tests.support.signoffs.requests import EMAIL, open_vote, send_request
 
 

@@ -15,8 +15,8 @@ from portal.signoffs.requests import mailbox
 from portal.signoffs.rounds.closing import close_round
 from tests.support.actors import anonymous_actor
 from tests.support.arguments import countersigning_arguments
-from tests.support.scenarios.office import LETTER
-from tests.support.sending.link_visitor import JANE, LinkVisitor, circulate
+from tests.support.scenarios.office import JANE, LETTER, circulate
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sessions import client_for, client_with
 from tests.support.statements import count_statements
 

@@ -12,7 +12,7 @@ from portal.identity.people import passwords
 from tests.journeys.people import Person, open_user_browser
 from tests.support.actors import make_anonymous_actor
 from tests.support.databases import stamp_revision
-from tests.support.sso.certified import sign_in_at_provider
+from tests.support.sso.portal import sign_in_at_provider
 from tests.support.sso.world import TOKEN, SsoWorld, count_sign_in_rows
 
 pytestmark = pytest.mark.browser

@@ -25,8 +25,8 @@ from tests.journeys.people import place_cursor
 from tests.journeys.realistic_letter import Company, enter_code, rewrite, submit_list
 from tests.support.audit.contents import read_emails
 from tests.support.audit.inventory import list_rows
-from tests.support.audit.readers import run_worker
 from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.worker import run_worker
 
 pytestmark = pytest.mark.browser
 

@@ -7,7 +7,7 @@ import pytest
 from tests.journeys.counting import Counts
 from tests.journeys.journey import CODE, PASSWORD, PHONE, SIGN_LINK, SIGNERS, enrol_authenticator
 from tests.support.servers import free_port
-from tests.support.sso.certified import CLIENT, SECRET, run_certified_provider, sign_in_at_provider
+from tests.support.sso.portal import CLIENT, SECRET, run_certified_provider, sign_in_at_provider
 from tools.datasets import TEST_DATA
 
 pytestmark = pytest.mark.browser

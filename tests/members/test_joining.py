@@ -31,10 +31,10 @@ from tests.support.arguments import countersigning_arguments
 from tests.support.queued_mail import find_last
 from tests.support.rows import execute
 from tests.support.scenarios.link_signer import read_secrets
-from tests.support.scenarios.office import LETTER
-from tests.support.scenarios.signers_page import enter_signers
+from tests.support.scenarios.office import JANE, LETTER
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import JANE, LinkVisitor
+from tests.support.sending.link_visitor import LinkVisitor
+from tests.support.sending.review_page import enter_signers
 from tests.support.signing import click
 
 LINE = f"Acme Inc., Jane Smyth, {JANE}"

@@ -20,8 +20,8 @@ from tests.support.dovecot import PASSWORD, Dovecot
 from tests.support.notifications.bounce_reports import make_report, with_date
 from tests.support.notifications.queue import deliver_all, enter_server
 from tests.support.ops.settings_pages import ACCOUNT, get_current
-from tests.support.scenarios.status_page import ACME, AOZORA, Status
-from tests.support.sending.link_visitor import JANE, YAMADA
+from tests.support.scenarios.office import ACME, AOZORA, JANE, YAMADA
+from tests.support.scenarios.status_page import Status
 from tests.support.servers import free_port
 
 UNCHECKED = "Bounces are not being checked"

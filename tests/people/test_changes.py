@@ -24,7 +24,7 @@ from portal.people.listing import list_people
 from portal.privacy.erasure import preview_erasure
 from portal.signoffs.requests import service as requests
 from portal.signoffs.voiding.service import review_approvals
-from tests.support.people.changes import KANA, RIN, change, edit, entries, make_kana_contact, post_form
+from tests.support.people import KANA, RIN, change, edit, entries, make_kana_contact, post_form
 from tests.support.rows import update
 from tests.support.sessions import client_for, client_with
 from tests.support.signoffs.requests import EMAIL, latest_token, send_request, start_code_session

@@ -29,8 +29,8 @@ from tests.support.audit import readers
 from tests.support.audit.contents import extract_text, read_emails
 from tests.support.factories import configure
 from tests.support.queued_mail import list_mail
-from tests.support.scenarios.office import LETTER
-from tests.support.scenarios.replacement import ACME, KANA, RIN, Replacement
+from tests.support.scenarios.office import ACME, LETTER
+from tests.support.scenarios.replacement import KANA, RIN, Replacement
 from tests.support.sessions import client_for
 
 

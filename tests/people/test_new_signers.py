@@ -29,7 +29,7 @@ from portal.signoffs.requests.outdated_signers import settle_outdated_signers
 from portal.signoffs.rounds.closing import cancel_round
 from tests.support.correspondence.issued_letter import issue_or_restore
 from tests.support.factories import configure
-from tests.support.people.changes import KANA, RIN, change, edit, make_kana_contact, post_form
+from tests.support.people import KANA, RIN, change, edit, make_kana_contact, post_form
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.office import LETTER, Office
 from tests.support.scenarios.replacement import Replacement

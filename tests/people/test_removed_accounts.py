@@ -21,9 +21,9 @@ from portal.signoffs.rounds import reminders
 from portal.signoffs.voiding.service import review_approvals
 from tests.support.actors import proven_invitee
 from tests.support.factories import PASSWORD
-from tests.support.people.changes import RIN, change, edit, entries, make_kana_contact, post_form
+from tests.support.people import RIN, change, edit, entries, make_kana_contact, post_form
 from tests.support.queued_mail import list_mail, read_mail
-from tests.support.sending.colleagues import settle_endings
+from tests.support.sending.link_holders import settle_endings
 from tests.support.sessions import client_for, ensure_authenticator, next_code
 from tests.support.signoffs.requests import (
     EMAIL,

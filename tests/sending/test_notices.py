@@ -21,8 +21,8 @@ from tests.support.client import Page
 from tests.support.notifications.queue import enqueue_mail
 from tests.support.queued_mail import read_mail
 from tests.support.rows import execute
-from tests.support.scenarios.office import LINES
-from tests.support.sending.link_visitor import JANE, LinkVisitor
+from tests.support.scenarios.office import JANE, LINES
+from tests.support.sending.link_visitor import LinkVisitor
 
 pytestmark = pytest.mark.variation
 

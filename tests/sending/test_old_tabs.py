@@ -8,7 +8,8 @@ import pytest
 from portal import db
 from portal.signoffs.rounds.closing import cancel_round
 from tests.support.queued_mail import find_last
-from tests.support.sending.link_visitor import JANE, LinkVisitor
+from tests.support.scenarios.office import JANE
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sending.review_page import open_review, press
 
 

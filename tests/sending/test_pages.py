@@ -15,10 +15,14 @@ from portal.campaigns.participation import invite_members
 from portal.sending.signers import MAX_SIGNERS
 from tests.support.drafting.letters import FINISHED
 from tests.support.scenarios.office import LETTER, LINES
-from tests.support.scenarios.signers_page import enter_signers, submit_signers
-from tests.support.sending.review_page import open_review, press
+from tests.support.sending.review_page import (
+    enter_signers,
+    open_review,
+    press,
+    read_review_form,
+    submit_signers,
+)
 from tests.support.sending.secretary import LetterAuthor
-from tests.support.signoffs.review_form import read_review_form
 
 
 def test_letter_is_sent_through_letter_signers_and_review_pages(office_site, office):

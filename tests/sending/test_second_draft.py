@@ -17,7 +17,8 @@ from tests.support.drafting.word_editor import WordSimulator
 from tests.support.factories import configure
 from tests.support.queued_mail import read_mail
 from tests.support.rows import execute
-from tests.support.sending.link_visitor import JANE, YAMADA, LinkVisitor, circulate
+from tests.support.scenarios.office import JANE, YAMADA, circulate
+from tests.support.sending.link_visitor import LinkVisitor
 
 ONLY_ACME = f"ACME, Jane Smith, {JANE}"
 

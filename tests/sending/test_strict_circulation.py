@@ -9,8 +9,7 @@ from portal.sending.service import circulate_letter
 from portal.sending.signers import read_signer_table
 from tests.support.arguments import circulation_arguments
 from tests.support.queued_mail import read_mail
-from tests.support.scenarios.office import LINES
-from tests.support.sending.link_visitor import JANE
+from tests.support.scenarios.office import JANE, LINES
 
 MESSAGE = "Please look at the fees."
 

@@ -7,7 +7,7 @@ import pytest
 from portal import db
 from portal.drafting.discussion import comments
 from portal.drafting.visibility import Audience
-from tests.support.drafting.letters import publish_pdf, upload_pdf
+from tests.support.drafting.working_copy import publish_pdf, upload_pdf
 from tests.support.html_checks import page
 from tests.support.pdf_files import make_pdf
 from tests.support.scenarios import link_signer

@@ -26,9 +26,9 @@ from tests.bench.query_counter import count_queries
 from tests.support.factories import add_staff, configure
 from tests.support.queued_mail import read_mail
 from tests.support.rows import execute
-from tests.support.scenarios.office import LINES, Office
-from tests.support.scenarios.status_page import ACME, AOZORA, Status
-from tests.support.sending.link_visitor import JANE, YAMADA, LinkVisitor, circulate
+from tests.support.scenarios.office import ACME, AOZORA, JANE, LINES, YAMADA, Office, circulate
+from tests.support.scenarios.status_page import Status
+from tests.support.sending.link_visitor import LinkVisitor
 
 
 def set_email_state(address, state):

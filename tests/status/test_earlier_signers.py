@@ -18,9 +18,9 @@ from tests.support.actors import anonymous_actor
 from tests.support.queued_mail import read_mail
 from tests.support.scenario import CONSENTS
 from tests.support.scenarios.corrections import amend, confirm, propose_recipient, submit_objection
-from tests.support.scenarios.office import LINES
+from tests.support.scenarios.office import LINES, revise
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import LinkVisitor, revise
+from tests.support.sending.link_visitor import LinkVisitor
 
 pytestmark = pytest.mark.integration
 

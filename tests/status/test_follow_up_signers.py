@@ -11,8 +11,9 @@ from portal.letters.issuance import service as issuance
 from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.rounds.closing import close_round
 from tests.support.app import client_of
+from tests.support.scenarios.office import JANE, YAMADA
 from tests.support.scenarios.unticking import FOUR
-from tests.support.sending.link_visitor import JANE, YAMADA, LinkVisitor
+from tests.support.sending.link_visitor import LinkVisitor
 
 pytestmark = pytest.mark.integration
 

@@ -5,7 +5,7 @@ import sqlalchemy as sa
 
 from portal.signoffs.requests.models import SignatureRequest
 from tests.support.rows import execute
-from tests.support.sending.link_visitor import circulate
+from tests.support.scenarios.office import circulate
 
 pytestmark = [pytest.mark.integration, pytest.mark.variation]
 

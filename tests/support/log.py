@@ -29,12 +29,12 @@ def sign(session, actor, key):
 
 def check(key=None):
     """Run the log's integrity check and return its result."""
-    return db.read(lambda session, _actor: integrity.verify_log(session, key), ACTOR)
+    return db.fetch(integrity.verify_log, key)
 
 
 def proof(kind, subject):
     """Return the inclusion proof of the latest matching entry, or None."""
-    return db.read(lambda session, _actor: log.find_inclusion_proof(session, kind, subject), ACTOR)
+    return db.fetch(log.find_inclusion_proof, kind, subject)
 
 
 def forge(database, *statements):
@@ -54,19 +54,12 @@ def write(session, actor: Actor, *, count: int) -> None:
         log.append(session, actor, "tests:entry:written", f"s{number}", {"number": number})
 
 
-def log_size(database: db.Database) -> int:
-    with database.read.connect() as connection:
-        return int(connection.scalar(sa.text("SELECT size FROM log_head")) or 0)
-
-
-def signed_size(database: db.Database) -> int:
-    with database.read.connect() as connection:
-        return int(connection.scalar(sa.text("SELECT max(size) FROM log_checkpoint")) or 0)
-
-
 def served(app: Flask, database: db.Database) -> Iterator[tuple[str, bytes]]:
     """Yield the URL and body of everything that the log serves to anonymous users."""
-    client, size, signed = app.test_client(), log_size(database), signed_size(database)
+    with database.read.connect() as connection:
+        size = connection.scalar(sa.text("SELECT size FROM log_head")) or 0
+        signed = connection.scalar(sa.text("SELECT max(size) FROM log_checkpoint")) or 0
+    client = app.test_client()
     urls = ["/log/checkpoint", "/log/vkey", "/api/v1/log/checkpoint"]
     urls += [f"/log?before={before}" for before in range(size, 0, -50)]
     urls += [f"/log/entry/{position}" for position in range(size)]

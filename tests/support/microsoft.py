@@ -200,9 +200,6 @@ class MicrosoftMock:
     def revoke_tokens(self) -> None:
         self._invalidate_tokens(50173, "The grant was revoked, so the user must sign in again.")
 
-    def idle_for_90_days(self) -> None:
-        self._invalidate_tokens(700082, "The refresh token was unused for too long.")
-
     def refuse_tokens(self, error: str, code: int) -> None:
         """Answer each existing refresh token with the OAuth *error* and the AADSTS *code*."""
         self._invalidate_tokens(code, "No token was issued.", error)

@@ -52,3 +52,15 @@ _FONTS = b"""<<
         /ItalicAngle 0 /Ascent 859 /Descent -141 /CapHeight 700 /StemV 80 >>
 >>] >>
 >>"""
+
+
+def write_raw_pdf(objects: list[bytes], version: bytes = b"1.7") -> bytes:
+    """Write a PDF without a library. The *objects* are numbered from 1, and the first is the catalogue."""
+    data, size = bytearray(b"%%PDF-%b\n" % version), len(objects) + 1
+    table = b"xref\n0 %d\n0000000000 65535 f \n" % size
+    for number, body in enumerate(objects, 1):
+        table += b"%010d 00000 n \n" % len(data)
+        data += b"%d 0 obj\n%b\nendobj\n" % (number, body)
+    return (
+        bytes(data) + table + b"trailer <</Root 1 0 R/Size %d>>\nstartxref\n%d\n%%%%EOF\n" % (size, len(data))
+    )

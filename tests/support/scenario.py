@@ -61,6 +61,7 @@ from portal.works.submissions.summary import has_changed_since
 from tests.support.actors import make_actor
 from tests.support.arguments import make_submitted
 from tests.support.db_snapshots import fill_or_restore
+from tests.support.drafting.working_copy import load_working_copy, publish_working_copy
 from tests.support.stubs import replace_function
 from tests.support.tiers import get_marker_options
 
@@ -177,20 +178,14 @@ class SignoffScenario:
         return db.run(freeze_for_issue, self.staff, letter_id=self.letter_id)
 
     def publish(self, note="A change.", change=None):
-        copy = db.read(working_copy.get_working_copy, self.staff, letter_id=self.letter_id)
         if change:
+            copy = load_working_copy(self.staff, self.letter_id)
             texts = {code: change(code, draft.text) for code, draft in copy.items()}
             versions = {code: draft.version for code, draft in copy.items()}
-            copy = db.run(
+            db.run(
                 working_copy.save_texts, self.staff, letter_id=self.letter_id, texts=texts, versions=versions
             )
-        return db.run(
-            working_copy.publish_revision,
-            self.staff,
-            letter_id=self.letter_id,
-            versions={code: draft.version for code, draft in copy.items()},
-            note=note,
-        )
+        return publish_working_copy(self.staff, self.letter_id, note)
 
     def now(self):
         """Reload and return the current round."""
@@ -275,10 +270,11 @@ def build_scenario(count=3, officers=2, at=AT, assurance="standard"):
 def _build_scenario(count, officers, at, assurance):
     system = system_actor(at)
 
-    def person(session, actor, name):
-        return create_person(
-            session, actor, email=f"{new_alphabetic_id()}@example.example", name=name, language="en"
-        )
+    def user(session, name, *roles, member_id=None, **seat):
+        email = f"{new_alphabetic_id()}@example.example"
+        person = create_person(session, system, email=email, name=name, language="en")
+        add_seat(session, system, person_id=person.id, member_id=member_id, roles=roles, **seat)
+        return make_actor(*roles, member_id=member_id, person_id=person.id, at=at, person_name=name)
 
     def make(session, actor):
         set_association(
@@ -290,17 +286,10 @@ def _build_scenario(count, officers, at, assurance):
             contact="office@fca.example",
             settings={"assurance": assurance},
         )
-        staff = person(session, actor, "事務 局子")
-        add_seat(session, actor, person_id=staff.id, member_id=None, roles=STAFF)
-        officer_actors = []
-        for n in range(officers):
-            officer = person(session, actor, f"Officer {n}")
-            title = {"en": "President", "ja": "代表理事"}
-            add_seat(session, actor, person_id=officer.id, member_id=None, roles=[Role.officer], title=title)
-            officer_actors.append(
-                make_actor(Role.officer, person_id=officer.id, at=at, person_name=officer.name)
-            )
-        ids, signatories = [], {}
+        staff = replace(user(session, "事務 局子", *STAFF), person_name="試験 花子")
+        title = {"en": "President", "ja": "代表理事"}
+        officer_actors = [user(session, f"Officer {n}", Role.officer, title=title) for n in range(officers)]
+        signatories = {}
         for n in range(count):
             row = MemberRow(
                 names={"en": f"Company {n}, Inc.", "ja": f"株式会社第{n}社"},
@@ -310,23 +299,14 @@ def _build_scenario(count, officers, at, assurance):
                 weight=n % 3 + 1,
                 contact_email=f"legal{n}@example.example",
             )
-            member = create_member(session, actor, row=row)
-            signatory = person(session, actor, f"Signatory {n}")
-            add_seat(
-                session,
-                actor,
-                person_id=signatory.id,
-                member_id=member.id,
-                roles=[Role.signatory],
-                authority="Director",
+            member_id = create_member(session, actor, row=row).id
+            signatories[member_id] = user(
+                session, f"Signatory {n}", Role.signatory, member_id=member_id, authority="Director"
             )
-            ids.append(member.id)
-            signatories[member.id] = make_actor(
-                Role.signatory, member_id=member.id, person_id=signatory.id, at=at, person_name=signatory.name
-            )
-        return make_actor(*STAFF, person_id=staff.id, at=at), officer_actors, ids, signatories
+        return staff, officer_actors, signatories
 
-    staff, officer_actors, ids, signatories = db.run(make, system)
+    staff, officer_actors, signatories = db.run(make, system)
+    ids = list(signatories)
     scenario = SignoffScenario(staff, officer_actors, ids, signatories, at + (DEADLINE - AT))
 
     scenario.campaign_id, scenario.letter_id = db.run(create_test_campaign, staff, member_ids=ids)

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from datetime import UTC, datetime
+from typing import Self
 
 import sqlalchemy as sa
 from flask import Flask
@@ -87,12 +88,13 @@ class AccountBrowser(Browser):
     def __init__(self, app: Flask) -> None:
         super().__init__(ValidatingClient(app))
 
-    def sign_in(self, email: str, password: str) -> None:
+    def sign_in(self, email: str, password: str) -> Self:
         """Sign in with the password and a TOTP code, enrolling an authenticator app if necessary."""
         person = db.fetch(find_person, email)
         ensure_authenticator(person.id)
         page = self.post("/sign-in", 200, email=email, password=password)
         self.second_step(page, code=next_code(person.email))
+        return self
 
     def second_step(self, page: str, status: int = 303, **fields: str) -> str:
         """Submit the second-factor form on *page*."""

@@ -3,31 +3,25 @@
 import re
 from datetime import UTC, datetime
 
-import sqlalchemy as sa
-
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.identity.models import Person
 from portal.members.invitations.contacts import invite_contacts
 from portal.members.invitations.service import invite_person, list_invitations
-from portal.members.registry.service import set_association
 from portal.notifications.delivery import deliver_due
 from portal.tasks.models import Task
-from tests.support.app import client_of, create_test_app
-from tests.support.factories import ASSOCIATION, add_staff, make_member
+from tests.support.app import client_of
+from tests.support.factories import add_staff, create_association, make_member
 from tests.support.rows import insert
 from tests.support.sessions import AccountBrowser, ensure_authenticator
 
 
 class _AdministratorJob:
     def __init__(self, request):
-        request.getfixturevalue("sqlite_database")
-        self.app = create_test_app(request.getfixturevalue("tmp_path"))
+        self.app = request.getfixturevalue("app")
         self.system = system_actor(datetime.now(UTC))
-        db.run(set_association, self.system, **ASSOCIATION, choices={"assurance": "standard"})
-        self.actor = add_staff("sam@alliance.example", Role.administrator, Role.case_manager)
-        db.run(lambda session, _actor: session.execute(sa.update(Person).values(language="en")), self.system)
+        create_association(choices={"assurance": "standard"})
+        self.actor = add_staff("sam@alliance.example", Role.administrator, Role.case_manager, language="en")
         ensure_authenticator(self.actor.person_id)
         self.browser = self.sign_in()
 

@@ -3,15 +3,12 @@
 from datetime import timedelta
 
 from portal import db
-from portal.api.auth import tokens
-from portal.api.rest.scopes import Scope
 from portal.core.actor import system_actor
 from portal.drafting import working_copy
 from portal.signoffs.rounds.closing import close_due_rounds
 from portal.signoffs.rounds.queries import list_letter_rounds
-from tests.api.scenario import create_api_client
-from tests.support.app import create_test_app
-from tests.support.scenarios.office import LETTER, restore_office
+from tests.api.scenario import create_api_client, token
+from tests.support.scenarios.office import LETTER
 from tests.support.scenarios.voting_site import Site
 from tests.support.sending.review_page import open_review, press
 from tests.support.sending.secretary import LetterAuthor
@@ -19,16 +16,12 @@ from tests.support.sending.secretary import LetterAuthor
 
 class _OfficeJob:
     def __init__(self, request):
-        request.getfixturevalue("sqlite_database")
-        self.app = create_test_app(request.getfixturevalue("tmp_path") / "data")
-        self.office = restore_office()
+        self.app = request.getfixturevalue("app")
+        self.office = request.getfixturevalue("office")
         self.site, self.staff = Site(self.app, self.office), self.office.staff
 
     def post(self, path, body):
-        token = db.run(
-            tokens.create_token, self.staff, name="CRM", valid_for=timedelta(1), scopes=list(Scope)
-        )
-        return create_api_client(self.app, token.secret).post(f"/api/v1{path}", json=body)
+        return create_api_client(self.app, token(self.staff).secret).post(f"/api/v1{path}", json=body)
 
 
 class _Sending(_OfficeJob):

@@ -1,21 +1,19 @@
 """The right edition goes to the right people."""
 
-from dataclasses import replace
-from datetime import UTC, datetime, timedelta
-
-import sqlalchemy as sa
+from datetime import UTC, datetime
 
 from portal import db
-from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
 from portal.campaigns.models import Campaign
 from portal.correspondence import service as correspondence
 from portal.correspondence.letter_email import LetterEmail, send_letter
 from portal.letters.record.schema import EditionKind
-from tests.support.app import client_of, create_test_app
+from tests.api.scenario import create_api_client, token
+from tests.support.app import client_of
 from tests.support.client import Page, require_status
 from tests.support.correspondence.issued_letter import issue_or_restore
+from tests.support.rows import update
 
 TO, CC = "legal@recipient.example", "chair@competitor.example"
 
@@ -24,8 +22,7 @@ class _IssuedLetterJob:
     """Starts from an issued letter that names one company only to its recipient."""
 
     def __init__(self, request):
-        request.getfixturevalue("sqlite_database")
-        self.app = create_test_app(request.getfixturevalue("tmp_path"))
+        self.app = request.getfixturevalue("app")
         installation = self.app.extensions["rensho-installation"]
         self.issued = issue_or_restore(request.getfixturevalue("make_scenario"), installation, 4)
         self.staff, self.letter = self.issued.scenario.staff, self.issued.letter
@@ -38,19 +35,9 @@ class _IssuedLetterJob:
         self.submit(f"/issues/{self.letter.id}/send", "to", **entries)
 
     def send_by_api(self, **body):
-        now = datetime.now(UTC)
-        actor = replace(self.staff, at=now, proof=replace(self.staff.proof, at=now))
-        token = db.run(
-            tokens.create_token,
-            actor,
-            name="CRM",
-            valid_for=timedelta(days=1),
-            scopes=[Scope.deliveries_send],
-        )
-        headers = {"Authorization": f"Bearer {token.secret}"}
-        response = self.app.test_client().post(
-            f"/api/v1/issues/{self.letter.id}/send", json=body, headers=headers
-        )
+        staff = self.issued.scenario.at(self.staff, datetime.now(UTC))
+        api = create_api_client(self.app, token(staff, scopes=[Scope.deliveries_send]).secret)
+        response = api.post(f"/api/v1/issues/{self.letter.id}/send", json=body)
         assert response.status_code == 200
 
     def list_sent(self):
@@ -94,11 +81,7 @@ class FollowUpPublicFiling(_IssuedLetterJob):
 
 class NameAnotherRecipient(_IssuedLetterJob):
     def by_page(self):
-        addressee = {"names": {"en": "Harbour Board Ltd"}, "email": TO}
-        db.run(
-            lambda session, _actor: session.execute(sa.update(Campaign).values(addressee=addressee)),
-            self.staff,
-        )
+        update(Campaign, addressee={"names": {"en": "Harbour Board Ltd"}, "email": TO})
         path = f"/campaigns/{self.letter.campaign_id}/edit"
         self.submit(path, "email", addressee_en="Harbour Board Limited", addressee_ja="港湾委員会")
         assert self.get_stored_address() == TO

@@ -3,7 +3,6 @@
 from datetime import timedelta
 
 from tests.api.scenario import create_api_client, token
-from tests.support.app import create_test_app
 from tests.support.scenario import CONSENTS, build_scenario, start_of_minute
 from tests.support.scenarios.voting_site import Site
 from tests.support.scenarios.works_lists import NEW, OLD, SECRET, export_listings, submit
@@ -12,10 +11,9 @@ from tests.support.table_imports import read_csv
 
 class _Job:
     def __init__(self, request):
-        request.getfixturevalue("sqlite_database")
         self.scenario = build_scenario(officers=1, at=start_of_minute())
         self.scenario.submissions.clear()
-        self.site = Site(create_test_app(request.getfixturevalue("tmp_path") / "data"), self.scenario)
+        self.site = Site(request.getfixturevalue("app"), self.scenario)
         self.prepare()
 
     def open_round(self):

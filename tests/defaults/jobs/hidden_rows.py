@@ -2,28 +2,24 @@
 
 import base64
 import io
-from datetime import timedelta
 
 from portal import db
-from portal.api.auth import tokens
-from portal.api.rest.scopes import Scope
 from portal.members.registry.service import list_members
 from portal.sending.drafts import list_signers
 from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.lists.service import get_draft_works, replace_rows
+from tests.api.scenario import create_api_client, token
 from tests.signoffs.views.browsing import Tab
-from tests.support.app import create_test_app
 from tests.support.scenario import build_scenario, start_of_minute
-from tests.support.scenarios.signers_page import submit_signers
 from tests.support.scenarios.voting_site import Site
+from tests.support.sending.review_page import submit_signers
 from tests.support.table_imports import import_members
 from tests.support.workbooks import build_marked_sheet
 
 
 class _Upload:
     def __init__(self, request):
-        request.getfixturevalue("sqlite_database")
-        app = create_test_app(request.getfixturevalue("tmp_path") / "data")
+        app = request.getfixturevalue("app")
         self.scenario = build_scenario(at=start_of_minute())
         self.site, self.staff = Site(app, self.scenario), self.scenario.staff
 
@@ -74,14 +70,10 @@ class ImportFilteredMembers(_UploadPeople):
         page.press("Add members")
 
     def by_program(self):
-        token = db.run(
-            tokens.create_token, self.staff, name="Import", scopes=list(Scope), valid_for=timedelta(days=1)
-        )
-        headers = {"Authorization": f"Bearer {token.secret}"}
         body = {"file": {"name": "people.xlsx", "content": base64.b64encode(self.data).decode()}}
-        api = self.site.app.test_client()
-        body["digest"] = api.post("/api/v1/registry/difference", json=body, headers=headers).json["digest"]
-        response = api.post("/api/v1/registry/import", json=body, headers=headers)
+        api = create_api_client(self.site.app, token(self.staff).secret)
+        body["digest"] = api.post("/api/v1/registry/difference", json=body).json["digest"]
+        response = api.post("/api/v1/registry/import", json=body)
         assert response.status_code == 200, response.text
 
     def check(self):

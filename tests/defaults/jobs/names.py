@@ -1,33 +1,25 @@
 """The letter and its certificate name the person who signed, spelt as they confirmed."""
 
 import base64
-from datetime import timedelta
 
 import lxml.html
 
-from portal import db
-from portal.api.auth import tokens
-from portal.api.rest.scopes import Scope
-from tests.api.scenario import create_api_client
-from tests.support.app import create_test_app
+from tests.api.scenario import create_api_client, token
 from tests.support.client import read_form
-from tests.support.people.changes import post_form
-from tests.support.scenarios.office import restore_office
+from tests.support.people import post_form
+from tests.support.scenarios.office import JANE
 from tests.support.scenarios.signer_names import SignerNames
-from tests.support.sending.link_visitor import JANE, LinkVisitor
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sessions import client_for
 
 
 class _NameJob:
     def __init__(self, request):
-        request.getfixturevalue("sqlite_database")
-        self.app = create_test_app(request.getfixturevalue("tmp_path") / "data")
-        self.case = SignerNames(self.app, restore_office())
+        self.app = request.getfixturevalue("app")
+        self.case = SignerNames(self.app, request.getfixturevalue("office"))
 
     def create_client(self):
-        staff = self.case.office.staff
-        token = db.run(tokens.create_token, staff, name="CRM", valid_for=timedelta(1), scopes=list(Scope))
-        return create_api_client(self.app, token.secret)
+        return create_api_client(self.app, token(self.case.office.staff).secret)
 
     def put_name(self, name):
         api, path = self.create_client(), f"/api/v1/members/{self.case.member_id}"

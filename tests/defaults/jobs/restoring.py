@@ -1,7 +1,6 @@
 """Restore a backup that is older than the installation's last activity."""
 
 import io
-import shutil
 from unittest.mock import Mock
 
 import pytest
@@ -39,11 +38,7 @@ class RecoverFromBackup:
         self.backup = folder / "night.rensho"
         create_backup(self.backup, system_now(), installation=open_test_installation(folder / "old"))
 
-        empty = shutil.copyfile(request.getfixturevalue("sqlite_template"), folder / "new.db")
-        database = db.Database(f"sqlite:///{empty}")
-        request.addfinalizer(database.dispose)
-        db.set_database(database)
-        stamp_revision(database)
+        request.getfixturevalue("create_migrated_installation")("sqlite")
         self.app = create_test_app(folder / "new")  # It has the old installation's keys.
         # Emptying and rebuilding the schema is slow, and it is current already.
         request.getfixturevalue("monkeypatch").setattr(db, "run_migrations", Mock())

@@ -13,7 +13,7 @@ class SendWithoutUntickedCompany(Unticking):
     """Circulate a draft to four companies, untick one, and open signing."""
 
     def __init__(self, request):
-        super().__init__(request)
+        super().__init__(request.getfixturevalue("app"), request.getfixturevalue("office"))
         self.circulate()
         campaign_id = self.office.letter.campaign_id
         for participant in db.fetch(list_participants, campaign_id):

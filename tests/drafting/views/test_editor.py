@@ -18,8 +18,7 @@ from tests.support.actors import make_actor
 from tests.support.app import client_of, client_with_new_seat
 from tests.support.html_checks import ValidatingClient, page, text_of
 from tests.support.scenario import SignoffScenario
-from tests.support.scenarios.editor_form import get_form_fields, get_saved_texts
-from tests.support.scenarios.shared_draft import SharedDraft
+from tests.support.scenarios.shared_draft import SharedDraft, get_form_fields, get_saved_texts
 
 pytestmark = pytest.mark.scenario(count=2, stub_lists=False)
 

@@ -24,7 +24,7 @@ from tests.support.app import client_of
 from tests.support.drafting.letters import list_image_urls
 from tests.support.images import make_image
 from tests.support.pdf.poppler import extract_pdf_text
-from tests.support.scenarios.editor_form import get_form_fields, get_saved_texts
+from tests.support.scenarios.shared_draft import get_form_fields, get_saved_texts
 
 pytestmark = pytest.mark.scenario(count=2, stub_lists=False)
 

@@ -24,7 +24,7 @@ from tests.support.app import client_of
 from tests.support.client import submit
 from tests.support.drafting.letters import ENGLISH, GERMAN, export_to_word, import_document
 from tests.support.html_checks import page, text_of
-from tests.support.scenarios.editor_form import get_form_fields
+from tests.support.scenarios.shared_draft import get_form_fields
 
 pytestmark = pytest.mark.scenario(count=2, stub_lists=False)
 

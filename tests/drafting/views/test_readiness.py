@@ -10,7 +10,7 @@ from portal.drafting.antitrust import holds
 from tests.support.app import client_of
 from tests.support.html_checks import ValidatingClient, page, text_of
 from tests.support.scenario import SignoffScenario
-from tests.support.scenarios.editor_form import get_form_fields
+from tests.support.scenarios.shared_draft import get_form_fields
 
 pytestmark = [pytest.mark.variation, pytest.mark.scenario(count=1, stub_lists=False)]
 

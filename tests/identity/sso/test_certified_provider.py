@@ -10,9 +10,9 @@ import pytest
 
 from portal.identity.sso.diagnostics import probe_provider
 from tests.support.factories import PASSWORD
-from tests.support.scenarios.sso_flow import signed_in
 from tests.support.servers import launch_browser
 from tests.support.sessions import AccountBrowser
+from tests.support.sso.portal import signed_in
 from tests.support.sso.world import TOKEN, SsoWorld, count_sign_in_rows
 
 

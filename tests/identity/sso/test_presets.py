@@ -12,9 +12,9 @@ from portal.identity.sso import discovery, presets
 from portal.identity.sso.diagnostics import ProviderTestResult, probe_provider
 from portal.identity.sso.providers import disable_provider
 from tests.identity.sso.vendors import TENANT, Entra, Google, Keycloak, Okta, Vendor
-from tests.support.scenarios.sso_flow import administrator, finish_flow
 from tests.support.sessions import AccountBrowser
 from tests.support.sso.mock_provider import ProviderFaults
+from tests.support.sso.portal import administrator, finish_flow
 from tests.support.sso.step_up import age_sessions, assert_rejected, reauthenticate, signed_in
 from tests.support.sso.world import SsoWorld, count_sign_in_rows
 

@@ -17,9 +17,9 @@ from portal.identity.mfa.totp import new_recovery_codes
 from portal.identity.models import Passkey
 from portal.identity.sessions import load_session
 from tests.support.actors import make_anonymous_actor
-from tests.support.scenarios.sso_flow import finish_flow
 from tests.support.sessions import AccountBrowser
 from tests.support.sso.mock_provider import ProviderFaults
+from tests.support.sso.portal import finish_flow
 from tests.support.sso.step_up import (
     age_sessions,
     assert_rejected,
@@ -211,7 +211,7 @@ def test_head_request_does_not_start_reauthentication(sso_portal, mina) -> None:
 
 @pytest.mark.variation
 def test_password_session_is_not_offered_sso_reauthentication(sso_portal) -> None:
-    from tests.support.scenarios.sso_flow import signed_in as by_password
+    from tests.support.sso.portal import signed_in as by_password
 
     browser = by_password(sso_portal, sso_portal.mina)
     assert "opens in a new tab" not in browser.get("/account/second-factor")

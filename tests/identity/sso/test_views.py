@@ -18,9 +18,9 @@ from portal.identity.sso.linked_accounts import unlink_account
 from portal.identity.sso.providers import build_sso_config, disable_provider
 from tests.support.factories import PASSWORD
 from tests.support.rows import insert
-from tests.support.scenarios.sso_flow import administrator, finish_flow, signed_in
 from tests.support.sessions import AccountBrowser
 from tests.support.sso.mock_provider import ProviderFaults, with_callback, with_claims, with_token_response
+from tests.support.sso.portal import administrator, finish_flow, signed_in
 from tests.support.sso.world import TOKEN, count_sign_in_rows
 
 

@@ -12,7 +12,7 @@ from portal.core.digest import canonical_json, digest_bytes
 from portal.letters.verification.steps import ARCHIVED_ENTRY_KIND
 from portal.letters.verification.verdict import StepName
 from tests.letters.forgeries import ForgedFile, GenuineLetter, forgery
-from tests.letters.forgeries.genuine import make_issue_entry, make_log_proofs
+from tests.letters.forgeries.genuine import make_issue_entry
 from tests.letters.forgeries.tools import (
     PAINT,
     add_annotation,
@@ -25,6 +25,7 @@ from tests.letters.forgeries.tools import (
     name,
     text,
 )
+from tests.support.letters.seal_examples import make_log_proofs
 
 ADDED = "not covered by the signature"
 

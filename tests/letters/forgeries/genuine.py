@@ -6,9 +6,6 @@ from datetime import datetime
 from functools import cache
 from typing import Any
 
-from portal.audit import merkle
-from portal.audit.signed_note import Signer, TlogProof, sign_checkpoint
-from portal.core.digest import canonical_json, digest_bytes
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import Consent, EditionKind, ScheduledWork, Signatory, build_full_record
@@ -17,7 +14,15 @@ from portal.lib.pdf.images import describe_image, read_image
 from tests.letters.forgeries import GenuineLetter, SealedEdition
 from tests.letters.forgeries.tools import add_timestamp
 from tests.support.letters.record_examples import CHART, SALT, SIGNATORIES, WORKS, make_letter_content
-from tests.support.letters.seal_examples import AT, LOG, get_test_sealer
+from tests.support.letters.seal_examples import (
+    AT,
+    LOG,
+    get_test_sealer,
+    make_log_entry,
+    make_log_proofs,
+    make_seal_facts,
+)
+from tests.support.scenarios.link_signer import Signer
 
 CONSENTS = (Consent.public, Consent.addressee, Consent.public, Consent.unnamed)
 
@@ -71,17 +76,6 @@ def make_scheduled_works(members: tuple[Signatory, ...], each: int) -> tuple[Sch
     )
 
 
-def make_seal_facts(*, timestamped: bool) -> dict[str, object]:
-    """Return the record's ``seal`` section."""
-    test_sealer = get_test_sealer()
-    return {
-        "subject": test_sealer.subject,
-        "fingerprint": test_sealer.fingerprint,
-        "self_made": True,
-        "timestamped": timestamped,
-    }
-
-
 def seal_as_association(unsealed: bytes, projection: Mapping[str, Any], at: datetime = AT) -> bytes:
     """Seal with the association's key, with a timestamp if *projection* promises one."""
     pdf = seal_pdf(unsealed, get_test_sealer(), reason="Issued", at=at)
@@ -99,42 +93,8 @@ def make_sealed_edition(
 
 def make_issue_entry(editions: dict[EditionKind, SealedEdition], **changes: object) -> bytes:
     """Return the log entry for an issue."""
-    projection = next(iter(editions.values())).projection
-    payload = {
-        "reference": projection["reference"],
-        "rehearsal": projection["rehearsal"],
-        "revision": projection["revision"]["digest"],
-        "commitment": projection["commitment"],
-        "editions": {
-            edition.value: {
-                "file": digest_bytes(sealed.pdf),
-                "projection": digest_bytes(canonical_json(sealed.projection)),
-                "schedule": digest_bytes(sealed.schedule),
-            }
-            for edition, sealed in editions.items()
-        },
-    }
-    return canonical_json(
-        {"v": 1, "kind": "letters:letter:issued", "subject": "i", "payload": payload} | changes
-    )
-
-
-def make_log_proofs(entries: list[bytes], signer: Signer = LOG) -> list[str]:
-    """Return a proof for each entry, from one log that holds them in this order."""
-    nodes: dict[tuple[int, int], bytes] = {}
-
-    def read(level: int, index: int) -> bytes:
-        return nodes[level, index]
-
-    for size, entry in enumerate(entries):
-        for level, index, value in merkle.append_leaf(size, merkle.leaf_hash(entry), read):
-            nodes[level, index] = value
-    size = len(entries)
-    note = sign_checkpoint(signer, size, merkle.compute_root(size, read))
-    return [
-        TlogProof(index, tuple(merkle.prove_inclusion(index, size, read)), note, entry).text()
-        for index, entry in enumerate(entries)
-    ]
+    first, *others = ((sealed.pdf, sealed.projection, sealed.schedule) for sealed in editions.values())
+    return make_log_entry(*first, *others, **changes)
 
 
 def make_forged_proof(letter: GenuineLetter, signer: Signer = LOG, **changes: Any) -> str:

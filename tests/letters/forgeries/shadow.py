@@ -13,10 +13,7 @@ from unittest.mock import patch
 from portal.letters.seal import signing_library
 from portal.letters.verification.verdict import StepName
 from tests.letters.forgeries import ForgedFile, GenuineLetter, forgery
-from tests.letters.forgeries.genuine import (
-    make_forged_proof,
-    seal_as_association,
-)
+from tests.letters.forgeries.genuine import make_forged_proof, seal_as_association
 from tests.letters.forgeries.tools import (
     PAINT,
     add_annotation,

@@ -22,7 +22,7 @@ from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME, list_layout_numb
 from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from portal.signoffs.rounds.closing import close_round
 from tests.support.client import Browser
-from tests.support.drafting.letters import publish_pdf
+from tests.support.drafting.working_copy import publish_pdf
 from tests.support.letters.finished_pdf import read_pages
 from tests.support.letters.issued import issue_letter
 from tests.support.pdf_files import make_pdf

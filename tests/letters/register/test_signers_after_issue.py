@@ -31,7 +31,7 @@ from tests.support.letters.issued import (
     list_recipients,
     sign_follow_up,
 )
-from tests.support.people.changes import RIN, edit
+from tests.support.people import RIN, edit
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS
 from tests.support.sessions import client_with

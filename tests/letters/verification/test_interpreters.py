@@ -28,8 +28,8 @@ from portal.lib.pdf.text.unicode_additions import capitalize_first, get_category
 from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME, render_receipt_pdf
 from portal.signoffs.receipts.pdf_verification import SPECIMENS as RECEIPTS
 from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
-from tests.letters.forgeries.genuine import make_seal_facts, render_unsealed
-from tests.support.letters.seal_examples import AT, get_test_sealer
+from tests.letters.forgeries.genuine import render_unsealed
+from tests.support.letters.seal_examples import AT, get_test_sealer, make_seal_facts
 from tests.support.pdf.examples import make_sample_letter
 from tests.support.verification import verify_bytes
 

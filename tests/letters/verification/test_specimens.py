@@ -25,16 +25,11 @@ from portal.letters.verification.verdict import StepName
 from portal.lib.pdf.text.font_files import load_font_catalogue
 from portal.signoffs.receipts.pdf import LAYOUTS
 from portal.signoffs.receipts.pdf_verification import SPECIMENS as RECEIPTS
-from tests.letters.forgeries.genuine import (
-    make_issue_entry,
-    make_log_proofs,
-    make_seal_facts,
-    make_sealed_edition,
-)
+from tests.letters.forgeries.genuine import make_issue_entry, make_sealed_edition
 from tests.support.cli import run_command
 from tests.support.client import Browser
 from tests.support.letters.record_examples import SALT, SIGNATORIES, make_letter_content
-from tests.support.letters.seal_examples import AT, LOG, get_test_sealer
+from tests.support.letters.seal_examples import AT, LOG, get_test_sealer, make_log_proofs, make_seal_facts
 from tests.support.verification import bypass_sandbox, change_rendering, register_of, verify
 
 LETTER_LAYOUTS = range(OLDEST_LAYOUT, LAYOUT + 1)

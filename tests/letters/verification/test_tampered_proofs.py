@@ -10,11 +10,11 @@ from portal.letters.verification import steps
 from portal.letters.verification.signature import PinnedCertificate, find_signatures
 from portal.letters.verification.verdict import StepOutcome
 from tests.audit.tampered_proofs import generate_tampered_proofs
-from tests.letters.forgeries.genuine import make_log_proofs
 from tests.support.letters.seal_examples import (
     LOG,
     get_test_sealer,
     make_log_entry,
+    make_log_proofs,
     make_sealed_letter,
     render_stub_pdf,
 )

@@ -19,8 +19,8 @@ from portal.members.seats.service import list_seats
 from portal.members.setup.officers import appoint_self_as_officer
 from portal.members.setup.settings import change_assurance, get_time_zone
 from portal.wiring.mail import _get_recipient_preferences
-from tests.support.app import create_test_app
 from tests.support.factories import PASSWORD, add_staff, create_association, make_member
+from tests.support.ops.settings_pages import sign_in_as_administrator
 from tests.support.sessions import AccountBrowser, restore_step_up
 
 NOW = datetime.now(UTC)
@@ -42,11 +42,8 @@ def admin(sqlite_database) -> Actor:
 
 
 @pytest.fixture
-def browser(admin, tmp_path) -> AccountBrowser:
-    browser = AccountBrowser(create_test_app(tmp_path))
-    browser.sign_in("hana@alliance.example", PASSWORD)
-    browser.post("/language", page="/settings", language="en")
-    return browser
+def browser(app, admin) -> AccountBrowser:
+    return sign_in_as_administrator(app)
 
 
 @pytest.mark.integration

@@ -22,7 +22,8 @@ from tests.support.client import submit
 from tests.support.databases import stamp_revision
 from tests.support.factories import PASSWORD, add_staff, create_association
 from tests.support.issuing import carry_and_issue
-from tests.support.sessions import AccountBrowser, restore_step_up
+from tests.support.ops.settings_pages import sign_in_as_administrator
+from tests.support.sessions import restore_step_up
 
 SYSTEM = system_actor(datetime.now(UTC))
 PATH = "/settings/backup"
@@ -35,14 +36,7 @@ def open_portal(sqlite_database, tmp_path):
     stamp_revision(sqlite_database)
     create_association(language="en", settings={"assurance": "standard"})
     add_staff("hana@alliance.example", Role.administrator, password=PASSWORD)
-
-    def open_with(**settings):
-        browser = AccountBrowser(create_test_app(tmp_path / "data", **settings))
-        browser.sign_in("hana@alliance.example", PASSWORD)
-        browser.post("/language", page="/settings", language="en")
-        return browser
-
-    return open_with
+    return lambda **settings: sign_in_as_administrator(create_test_app(tmp_path / "data", **settings))
 
 
 def list_requests():

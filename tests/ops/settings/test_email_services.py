@@ -26,6 +26,7 @@ from tests.support.app import create_test_app
 from tests.support.factories import PASSWORD, add_staff, create_association
 from tests.support.microsoft import use_microsoft
 from tests.support.notifications.relay import MailServer, running_mail_server
+from tests.support.ops.settings_pages import sign_in_as_administrator
 from tests.support.servers import free_port
 from tests.support.sessions import AccountBrowser, restore_step_up
 
@@ -35,13 +36,6 @@ MICROSOFT = f"{PAGE}?service=microsoft"
 CONFIRM = f"{PAGE}/microsoft/confirm"
 SERVER = {"host": "127.0.0.1", "sender": "office@alliance.example"}
 EXPIRED = "This sign-in has expired"
-
-
-def sign_in(app) -> AccountBrowser:
-    browser = AccountBrowser(app)
-    browser.sign_in(ADMIN, PASSWORD)
-    browser.post("/language", page="/settings", language="en")
-    return browser
 
 
 @pytest.fixture
@@ -58,7 +52,7 @@ def settings(staffed_app):
 
 @pytest.fixture
 def browser(staffed_app) -> AccountBrowser:
-    return sign_in(staffed_app)
+    return sign_in_as_administrator(staffed_app)
 
 
 @pytest.fixture
@@ -287,7 +281,7 @@ def test_forged_replayed_and_other_sessions_callbacks_are_rejected(staffed_app, 
     callback = get_callback(browser, microsoft)
     for state in ("", "forged", "偽"):
         assert EXPIRED in follow(browser, re.sub(r"state=[^&]+", f"state={state}", callback))
-    other_page = follow(sign_in(staffed_app), callback)
+    other_page = follow(sign_in_as_administrator(staffed_app), callback)
     assert EXPIRED in other_page
     assert microsoft.url not in other_page
     assert microsoft.token_requests == []
@@ -315,7 +309,7 @@ def test_only_the_mailbox_shown_in_this_session_can_be_confirmed(staffed_app, br
     microsoft.address = "other@association.example"
     second = get_state(follow(browser, get_callback(browser, microsoft)))
     browser.post(CONFIRM, page=PAGE, state=first)
-    sign_in(staffed_app).post(CONFIRM, page=PAGE, state=second)
+    sign_in_as_administrator(staffed_app).post(CONFIRM, page=PAGE, state=second)
     assert not load_stored(settings)
     browser.post(CONFIRM, page=PAGE, state=second)
     assert load_stored(settings)["RENSHO_MAIL_FROM"] == microsoft.address

@@ -28,21 +28,15 @@ from portal.sending.drafts import copy_letter
 from portal.signoffs.corrections import edits
 from portal.web.installation import current_files
 from tests.support.campaigns import change_recipient
-from tests.support.drafting.letters import publish_pdf, upload_pdf
+from tests.support.drafting.working_copy import publish_pdf, upload_pdf
 from tests.support.pdf_files import make_covered_pdf, make_pdf
 from tests.support.scenarios.office import LETTER
-from tests.support.sending.secretary import LetterAuthor
 
 
 @pytest.fixture
 def files(app):
     with app.app_context():
         return current_files()
-
-
-@pytest.fixture
-def user(office_site):
-    return LetterAuthor(office_site)
 
 
 @pytest.fixture
@@ -75,19 +69,19 @@ def test_pdf_replaces_all_languages_and_is_required_in_backups(office, files):
 
 
 @pytest.mark.variation
-def test_changed_pages_need_confirmation_and_original_is_then_deleted(user, office):
-    user.start(start="upload", file=as_upload(make_covered_pdf()), addressee="Ministry")
-    original, cleaned, _page = list_pictures(user.page)
-    pictures = [user.client.get(url) for url in (original, cleaned)]
+def test_changed_pages_need_confirmation_and_original_is_then_deleted(author, office):
+    author.start(start="upload", file=as_upload(make_covered_pdf()), addressee="Ministry")
+    original, cleaned, _page = list_pictures(author.page)
+    pictures = [author.client.get(url) for url in (original, cleaned)]
     assert {picture.mimetype for picture in pictures} == {"image/webp"}
     assert pictures[0].data != pictures[1].data
-    assert "To keep something" in user.page
-    assert user.fields["pdf_language"] == "fr"
-    assert "confirm the changes" in user.submit(422, subject="Fees", pdf_language="en").page
+    assert "To keep something" in author.page
+    assert author.fields["pdf_language"] == "fr"
+    assert "confirm the changes" in author.submit(422, subject="Fees", pdf_language="en").page
     assert office.column("SELECT file FROM uploaded_pdf") == []
-    addressee, text = user.submit(confirm_changes="y").read_letter()
+    addressee, text = author.submit(confirm_changes="y").read_letter()
     assert (addressee["names"], text.strip()) == ({"en": "Ministry"}, "# Fees")
-    assert user.client.get(original).status_code == 404
+    assert author.client.get(original).status_code == 404
 
 
 @pytest.mark.parametrize(
@@ -106,39 +100,39 @@ def test_size_notice_uses_the_limit_of_the_transport():
 
 
 @pytest.mark.variation
-def test_recipient_is_suggested_from_the_address_block(user):
+def test_recipient_is_suggested_from_the_address_block(author):
     pdf = make_pdf(
         "4 May 2026\n\nMs Una Pike\nDirector\nHarbour Authority\n1 Quay Street\n\n"
         "Re: Fees\n\nDear Ms Pike,\n\nPlease keep the fees as they are."
     )
-    user.start(start="upload", file=as_upload(pdf))
-    assert user.fields["addressee"] == "Ms Una Pike\nDirector\nHarbour Authority\n1 Quay Street"
-    assert 'id="subject-hint">Read from your PDF' in user.page
-    assert 'id="addressee-hint">Read from your PDF' in user.page
-    assert "issued as a statement" not in user.page
-    addressee, _text = user.submit().read_letter()
+    author.start(start="upload", file=as_upload(pdf))
+    assert author.fields["addressee"] == "Ms Una Pike\nDirector\nHarbour Authority\n1 Quay Street"
+    assert 'id="subject-hint">Read from your PDF' in author.page
+    assert 'id="addressee-hint">Read from your PDF' in author.page
+    assert "issued as a statement" not in author.page
+    addressee, _text = author.submit().read_letter()
     assert (addressee["names"], addressee["person"]) == ({"en": "Harbour Authority"}, {"en": "Ms Una Pike"})
 
 
 @pytest.mark.usefixtures("same_text")
-def test_pdf_without_a_recipient_is_announced_as_a_statement(user):
-    user.start(start="upload", file=as_upload(b"%PDF"))
-    assert "issued as a statement" in user.page
-    assert "Read from your PDF" not in user.page
-    assert user.submit(subject="Fees").read_letter()[0]["names"] == {}
+def test_pdf_without_a_recipient_is_announced_as_a_statement(author):
+    author.start(start="upload", file=as_upload(b"%PDF"))
+    assert "issued as a statement" in author.page
+    assert "Read from your PDF" not in author.page
+    assert author.submit(subject="Fees").read_letter()[0]["names"] == {}
 
 
 @pytest.mark.variation
-def test_hidden_text_is_quoted_and_needs_confirmation(user, monkeypatch):
+def test_hidden_text_is_quoted_and_needs_confirmation(author, monkeypatch):
     cleaned = CleanedPdf(b"%PDF", texts=(("Re: Fees", "We pay $412."),), hidden_text=((1, "412"), (1, "")))
     monkeypatch.setattr(reader, "clean_pdf", lambda _data: cleaned)
-    user.start(start="upload", file=as_upload(cleaned.data), addressee="Ministry")
-    assert "Hidden text on page 1: “412”" in user.page
-    assert "Hidden text on page 1: a mark covers part of a scan" in user.page
-    assert "Readers may see the hidden text" in user.page
-    assert user.fields["subject"] == "Fees"
-    assert "contains hidden text" in user.submit(422).page
-    assert user.submit(confirm_changes="y").read_letter()[1].strip() == "# Fees"
+    author.start(start="upload", file=as_upload(cleaned.data), addressee="Ministry")
+    assert "Hidden text on page 1: “412”" in author.page
+    assert "Hidden text on page 1: a mark covers part of a scan" in author.page
+    assert "Readers may see the hidden text" in author.page
+    assert author.fields["subject"] == "Fees"
+    assert "contains hidden text" in author.submit(422).page
+    assert author.submit(confirm_changes="y").read_letter()[1].strip() == "# Fees"
 
 
 @pytest.mark.parametrize(
@@ -179,31 +173,31 @@ def test_comparison_ignores_page_breaks_and_unprinted_text():
 
 
 @pytest.mark.variation
-def test_oversized_pdf_is_rejected_and_form_is_kept(user):
-    user.start(422, start="upload", file=as_upload(bytes((20 << 20) + 1)), addressee="Ministry")
-    assert "larger than 20 MB" in user.page
-    assert user.fields["addressee"] == "Ministry"
+def test_oversized_pdf_is_rejected_and_form_is_kept(author):
+    author.start(422, start="upload", file=as_upload(bytes((20 << 20) + 1)), addressee="Ministry")
+    assert "larger than 20 MB" in author.page
+    assert author.fields["addressee"] == "Ministry"
 
 
 @pytest.mark.usefixtures("same_text")
-def test_upload_shows_notices_and_going_back_deletes_it(user):
-    page = user.start(start="upload", file=as_upload(b"one")).page
+def test_upload_shows_notices_and_going_back_deletes_it(author):
+    page = author.start(start="upload", file=as_upload(b"one")).page
     assert "digital signature was removed" in page
     assert "may be scans: 2." in page
-    assert "Enter a subject." in user.submit(422).page
-    user.submit(200, back="1")
-    assert user.client.get(list_pictures(page)[0]).status_code == 404
+    assert "Enter a subject." in author.submit(422).page
+    author.submit(200, back="1")
+    assert author.client.get(list_pictures(page)[0]).status_code == 404
 
 
 @pytest.mark.usefixtures("same_text")
-def test_edit_page_replaces_text_with_pdf_and_back(user, office):
+def test_edit_page_replaces_text_with_pdf_and_back(author, office):
     path, button = f"/drafts/{office.letter.id}/edit", {"import": "review"}
-    user.start(path=path, file=as_upload(b"one"), **button).submit()
+    author.start(path=path, file=as_upload(b"one"), **button).submit()
     assert (load_draft(office).pdf.size, load_draft(office).subject) == (3, {"en": "Harbour fees"})
-    user.start(303, path, subject="Frais", pdf_language="fr")
-    user.start(path=path, file=as_upload(b"other")).submit(subject="Tarifs")
+    author.start(303, path, subject="Frais", pdf_language="fr")
+    author.start(path=path, file=as_upload(b"other")).submit(subject="Tarifs")
     assert (load_draft(office).pdf.size, load_draft(office).subject) == (5, {"fr": "Tarifs"})
-    user.start(303, path, file=as_upload(LETTER.encode(), "letter.md"), **button)
+    author.start(303, path, file=as_upload(LETTER.encode(), "letter.md"), **button)
     assert load_draft(office).pdf is None
 
 
@@ -211,42 +205,42 @@ def test_edit_page_replaces_text_with_pdf_and_back(user, office):
     ("subject", "expected"), [("Docket 41", "Docket 47"), ("Our comments", "Our comments")]
 )
 def test_new_file_replaces_only_details_that_came_from_the_old_one(
-    user, office, monkeypatch, subject, expected
+    author, office, monkeypatch, subject, expected
 ):
     monkeypatch.setattr(
         reader, "clean_pdf", lambda data: CleanedPdf(data, texts=(tuple(data.decode().split("|")),))
     )
     path, button = f"/drafts/{office.letter.id}/edit", {"import": "review"}
     change_recipient(office.staff, office.letter.campaign_id, names={"en": "Port Office"})
-    user.start(path=path, file=as_upload(b"Port Office|Re: Docket 41|Please wait."), **button).submit()
-    user.start(303, path, subject=subject)
-    user.start(path=path, file=as_upload(b"Port Office|Re: Docket 47|Please wait."), **button)
-    assert ("Read from your PDF" in user.page) is (subject != expected)
-    assert "/campaigns/" not in user.submit().response.location
+    author.start(path=path, file=as_upload(b"Port Office|Re: Docket 41|Please wait."), **button).submit()
+    author.start(303, path, subject=subject)
+    author.start(path=path, file=as_upload(b"Port Office|Re: Docket 47|Please wait."), **button)
+    assert ("Read from your PDF" in author.page) is (subject != expected)
+    assert "/campaigns/" not in author.submit().response.location
     assert load_draft(office).subject == {"en": expected}
-    user.start(path=path, file=as_upload(b"Tax Office|Re: Docket 47|Please wait."), **button).submit()
-    assert user.response.location == f"/campaigns/{office.letter.campaign_id}/edit"
-    assert "no longer has “Port Office”" in user.client.get(user.response.location).text
+    author.start(path=path, file=as_upload(b"Tax Office|Re: Docket 47|Please wait."), **button).submit()
+    assert author.response.location == f"/campaigns/{office.letter.campaign_id}/edit"
+    assert "no longer has “Port Office”" in author.client.get(author.response.location).text
 
 
 @pytest.mark.variation
 @pytest.mark.usefixtures("same_text")
-def test_upload_does_not_overwrite_a_colleagues_change(user, office):
-    user.start(path=f"/drafts/{office.letter.id}/edit", file=as_upload(b"one"), **{"import": "review"})
+def test_upload_does_not_overwrite_a_colleagues_change(author, office):
+    author.start(path=f"/drafts/{office.letter.id}/edit", file=as_upload(b"one"), **{"import": "review"})
     office.edit("keep", "lower")
-    assert "Another user has changed" in user.client.get(user.submit().response.location).text
+    assert "Another user has changed" in author.client.get(author.submit().response.location).text
     assert load_draft(office).pdf is None
 
 
 @pytest.mark.usefixtures("same_text")
-def test_new_file_with_same_text_is_material_and_can_be_discarded(office, files, user):
+def test_new_file_with_same_text_is_material_and_can_be_discarded(office, files, author):
     staff, letter_id = office.staff, office.letter.id
     sent = upload_pdf(staff, letter_id, make_pdf("One", ""), files)
     office.send()
     upload_pdf(staff, letter_id, make_pdf("Two", ""), files)
     edit = db.read(edits.find_edit, staff, letter_id=letter_id)
     assert edit.is_material
-    assert "The file was replaced." in user.client.get(f"/drafts/{letter_id}/edited?as=correction").text
+    assert "The file was replaced." in author.client.get(f"/drafts/{letter_id}/edited?as=correction").text
     letter = db.read(drafting.get_letter, staff, letter_id=letter_id)
     with pytest.raises(Conflict, match="finished PDF"):
         db.run(
@@ -263,11 +257,11 @@ def test_new_file_with_same_text_is_material_and_can_be_discarded(office, files,
 
 
 @pytest.mark.usefixtures("same_text")
-def test_pdf_takes_only_comments_on_the_whole_letter(office, files, user):
+def test_pdf_takes_only_comments_on_the_whole_letter(office, files, author):
     revision = publish_pdf(office.staff, office.letter.id, b"one", files)
     target = {"revision_id": revision.id, "language": "en", "audience": Audience.staff}
     db.run(comments.add_comment, office.staff, location=("", ""), quote="", text="Agreed.", **target)
-    assert "Agreed." in user.client.get(f"/drafts/{office.letter.id}/comments").text
+    assert "Agreed." in author.client.get(f"/drafts/{office.letter.id}/comments").text
     with pytest.raises(NotFound):
         db.run(comments.add_comment, office.staff, location=("page-1", "p1"), quote="", text="No.", **target)
     change = make_rewording(("", ""), "Harbour fees", "Fees")
@@ -278,7 +272,7 @@ def test_pdf_takes_only_comments_on_the_whole_letter(office, files, user):
     with pytest.raises(ValidationError, match="finished PDF"):
         office.add_translation("ja")
     for suffix in (".docx", "/word"):
-        assert user.client.get(f"/revisions/{revision.id}{suffix}").status_code == 409
+        assert author.client.get(f"/revisions/{revision.id}{suffix}").status_code == 409
     checks = db.read(check_working_copy, office.staff, letter_id=office.letter.id)
     assert [check.code for check in checks] == ["typed_signatories", "competition"]
 

@@ -28,20 +28,14 @@ from portal.signoffs.models import Visibility
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.closing import cancel_round
 from tests.support.drafting.letters import FINISHED
-from tests.support.scenarios.office import LETTER
-from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import JANE, YAMADA, LinkVisitor
+from tests.support.scenarios.office import JANE, LETTER, YAMADA
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sending.review_page import press
 from tests.support.sending.secretary import NEW, LetterAuthor
 from tests.support.statements import record_locks
 
 BOB = "bob@acme.example"
 TITLED = read_signer_table(f"Company,Name,Job title,Email\nAcme,Jane Smith,Head of Rights,{JANE}").signers
-
-
-@pytest.fixture
-def site(app, office):
-    return Site(app, office)
 
 
 def copy(office):
@@ -71,14 +65,16 @@ def update_campaign(office, **changes):
 
 
 @pytest.mark.variation
-def test_copy_is_sent_in_three_submissions_with_settings_but_no_deadline_or_message(site, office):
+def test_copy_is_sent_in_three_submissions_with_settings_but_no_deadline_or_message(office_site, office):
     update_campaign(office, collects_works=True, letter_options=LetterOptions(numbered=True))
     first = office.send(rule="unanimity", message="By Friday.", visibility=Visibility.counts)
     appoint(office, "Bob Ray", BOB)
-    editor = site.post(office.staff, NEW, start="copy", copy=office.letter.id).location
-    page = site.get(office.staff, site.post(office.staff, editor, **{"continue": "yes"}).location)
+    editor = office_site.post(office.staff, NEW, start="copy", copy=office.letter.id).location
+    page = office_site.get(
+        office.staff, office_site.post(office.staff, editor, **{"continue": "yes"}).location
+    )
     assert "previous deadline" not in page
-    round_id = press(site, page, 303, send="1").split("/")[-1]
+    round_id = press(office_site, page, 303, send="1").split("/")[-1]
     second = db.read(signoffs.get_round, office.staff, round_id=round_id)
     assert (second.rule, second.visibility) == (first.rule, first.visibility)
     assert second.deadline > first.deadline
@@ -108,23 +104,25 @@ def copy_text(site, office, texts, **fields):
         (("ja",), ["Ms Dana Roe", "Orvane Ltd"], "ja"),
     ],
 )
-def test_address_typed_for_a_copy_is_the_block_of_one_language(site, office, languages, lines, expected):
+def test_address_typed_for_a_copy_is_the_block_of_one_language(
+    office_site, office, languages, lines, expected
+):
     texts = dict.fromkeys(languages, "# Fees\n\nWe object.")
-    letter, _ = copy_text(site, office, texts, addressee="\n".join(lines))
+    letter, _ = copy_text(office_site, office, texts, addressee="\n".join(lines))
     addressee = db.fetch(campaigns.load_campaign, letter.campaign_id).addressee
     assert addressee["blocks"] == {expected: {"lines": lines, "cc": []}}
 
 
-def test_copy_leaves_out_the_own_reference_and_says_so(site, office):
+def test_copy_leaves_out_the_own_reference_and_says_so(office_site, office):
     texts = {
         "en": "# Fees\n\nOur ref: HG 26-014 {.reference}\n\nYour ref: 7 {.reference}\n\nWe object.",
         "ja": "# 料金\n\n港協発第14号 {.reference}\n\n反対します。",
     }
-    letter, editor = copy_text(site, office, texts)
+    letter, editor = copy_text(office_site, office, texts)
     copied = db.read(get_working_copy, office.staff, letter_id=letter.id)
     assert "Your ref: 7" in copied["en"].text
     assert "14" not in copied["en"].text + copied["ja"].text
-    assert REMOVED_LINES_MESSAGE.render("en") in site.get(office.staff, editor)
+    assert REMOVED_LINES_MESSAGE.render("en") in office_site.get(office.staff, editor)
 
 
 @pytest.mark.parametrize("change", ["left_at = created_at", "is_supporter = true"])
@@ -145,16 +143,16 @@ def test_copy_lists_a_merged_company_once(office):
 
 
 @pytest.mark.variation
-def test_review_of_a_copy_warns_of_every_name_that_is_not_public(site, office):
+def test_review_of_a_copy_warns_of_every_name_that_is_not_public(office_site, office):
     office.edit("the fees", "the fees of Acme, Inc. and Delta Ltd")
     office.send(f"ACME, Jane Smith, {JANE}\nDelta Ltd, Bob Stone, {BOB}")
     for address in (JANE, BOB):
-        code_page = LinkVisitor(site.app, address).press(
+        code_page = LinkVisitor(office_site.app, address).press(
             "Approve and sign", title="Counsel", naming="unnamed"
         )
         code_page.enter_code("Confirm and sign")
-    editor = site.post(office.staff, NEW, start="copy", copy=office.letter.id).location
-    review = site.get(office.staff, editor.replace("/edit", "/review"))
+    editor = office_site.post(office.staff, NEW, start="copy", copy=office.letter.id).location
+    review = office_site.get(office.staff, editor.replace("/edit", "/review"))
     assert "Not public in this campaign: “Acme, Inc.”, “Delta Ltd”." in review
 
 
@@ -172,11 +170,11 @@ def test_replaced_signer_does_not_return_through_an_older_case(office_on_each_da
     assert list_emails(copy(office)) == {"legal@acme.example"}
 
 
-def test_imported_title_is_shown_on_company_page_and_does_not_pass_to_successor(site, office):
+def test_imported_title_is_shown_on_company_page_and_does_not_pass_to_successor(office_site, office):
     office.send(TITLED)
     acme = office.members["Acme, Inc."]
-    assert acme in site.get(office.staff, "/members?signatory=yes")
-    assert "Head of Rights" in site.get(office.staff, f"/members/{acme}")
+    assert acme in office_site.get(office.staff, "/members?signatory=yes")
+    assert "Head of Rights" in office_site.get(office.staff, f"/members/{acme}")
     assert appoint(office, "Bob Ray", JANE).title == ""
     assert db.fetch(get_company_signers, None)[acme].title == ""
     table = SignerTable()
@@ -245,17 +243,17 @@ def test_campaign_created_before_its_letter_keeps_its_title(office):
 
 
 @pytest.mark.variation
-def test_draft_discarded_from_status_cannot_be_copied(site, office):
-    assert "Harbour fees · Ministry · " in site.get(office.staff, NEW)
+def test_draft_discarded_from_status_cannot_be_copied(office_site, office):
+    assert "Harbour fees · Ministry · " in office_site.get(office.staff, NEW)
     status, action = f"/campaigns/{office.letter.campaign_id}/status", f"/drafts/{office.letter.id}/abandon"
-    assert action in site.get(office.staff, status)
-    site.post(office.staff, action, page=status)
-    assert "Harbour fees" not in site.get(office.staff, NEW)
+    assert action in office_site.get(office.staff, status)
+    office_site.post(office.staff, action, page=status)
+    assert "Harbour fees" not in office_site.get(office.staff, NEW)
 
 
 @pytest.mark.variation
-def test_back_and_reload_lead_to_the_same_draft(site, office):
-    user = LetterAuthor(site)
+def test_back_and_reload_lead_to_the_same_draft(office_site, office):
+    user = LetterAuthor(office_site)
     first = user.start(text=FINISHED, form_id="first", copy="").submit().response.location
     assert user.client.get(f"{NEW}?form_id=first").location == first
     assert "Continue with that draft" in user.start(text=FINISHED, form_id="first", copy="").page
@@ -278,14 +276,14 @@ def test_options_about_the_recipient_are_copied_only_for_the_same_one(office, na
 
 
 @pytest.mark.variation
-def test_review_warns_only_if_a_replaced_signer_is_typed_again(site, office):
+def test_review_warns_only_if_a_replaced_signer_is_typed_again(office_site, office):
     office.send()
     letter_id = copy(office).letter.id
     path = f"/drafts/{letter_id}/review"
     appoint(office, "Bob Ray", BOB)
-    assert JANE not in site.get(office.staff, path)
+    assert JANE not in office_site.get(office.staff, path)
     db.run(save_signers, office.staff, letter_id=letter_id, signers=TITLED)
-    assert f"({JANE}) is no longer the current signer" in site.get(office.staff, path)
+    assert f"({JANE}) is no longer the current signer" in office_site.get(office.staff, path)
 
 
 @pytest.mark.variation

@@ -17,26 +17,21 @@ from portal.letters.issuance.snapshot import build_reviewed_record
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.signoffs.corrections.classifier import find_flagged_changes
 from portal.signoffs.rounds import freezing
-from tests.support.sending.secretary import LetterAuthor
-from tests.support.sending.signatories import sign
 
 TEXT = "Harbour Association\n\nBy email\n\nTo: Ms Ann Reed\n\nDear Ms Reed,\n\nPlease keep the locks open."
 SOURCE = "# Locks {.unprinted}\n\nPlease wait.\n"
 
 
-@pytest.fixture
-def user(office_site):
-    return LetterAuthor(office_site)
-
-
-def test_unprinted_subject_is_part_of_what_is_signed(app, office, user, visit):
-    assert "printed without “To:”" in user.start(text=TEXT).page
-    text = user.submit(subject="Locks").read_letter()[1]
+def test_unprinted_subject_is_part_of_what_is_signed(app, office, author, visit):
+    assert "printed without “To:”" in author.start(text=TEXT).page
+    text = author.submit(subject="Locks").read_letter()[1]
     assert text.startswith("# Locks {.unprinted}\n\nBy email {.reference}\n\nDear")
-    office.letter = db.read(drafting.get_letter, office.staff, letter_id=user.response.location.split("/")[2])
+    office.letter = db.read(
+        drafting.get_letter, office.staff, letter_id=author.response.location.split("/")[2]
+    )
     round_, signer = office.send(), visit()
     assert "Locks" not in "".join(signer.html.xpath("//article//text()"))
-    sign(signer, naming="public")
+    signer.sign(naming="public")
 
     def build(session, actor):
         frozen = freezing.preview_issuance(session, actor, round_id=round_.id)
@@ -49,8 +44,8 @@ def test_unprinted_subject_is_part_of_what_is_signed(app, office, user, visit):
 
 @pytest.mark.variation
 @pytest.mark.parametrize(("style", "line"), [("re", "# Locks {.re}"), (None, "# Locks")])
-def test_subject_is_printed_in_the_chosen_style(user, style, line):
-    text = user.start(text=TEXT).submit(subject="Locks", subject_style=style).read_letter()[1]
+def test_subject_is_printed_in_the_chosen_style(author, style, line):
+    text = author.start(text=TEXT).submit(subject="Locks", subject_style=style).read_letter()[1]
     assert text.splitlines()[0] == line
 
 
@@ -58,12 +53,12 @@ def test_subject_is_printed_in_the_chosen_style(user, style, line):
 @pytest.mark.parametrize(
     ("is_sent", "line"), [(False, "# Harbour fees {.unprinted}"), (True, "# Harbour fees {.plain}")]
 )
-def test_uploaded_file_changes_the_style_only_until_members_have_seen_it(office, user, is_sent, line):
+def test_uploaded_file_changes_the_style_only_until_members_have_seen_it(office, author, is_sent, line):
     if is_sent:
         office.send()
     file = (io.BytesIO(b"Dear Minister,\n\nPlease wait."), "letter.txt")
-    user.start(path=f"/drafts/{office.letter.id}/edit", file=file, **{"import": "review"})
-    assert user.fields["text_en"].strip().startswith(f"{line}\n\nDear Minister,")
+    author.start(path=f"/drafts/{office.letter.id}/edit", file=file, **{"import": "review"})
+    assert author.fields["text_en"].strip().startswith(f"{line}\n\nDear Minister,")
 
 
 def test_style_survives_the_editor_and_proposals():

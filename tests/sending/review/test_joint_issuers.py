@@ -23,12 +23,9 @@ from portal.signoffs.voiding.service import void_approval
 from portal.works.forms import WorkForm
 from tests.support.queued_mail import read_mail
 from tests.support.scenario import make_answer
-from tests.support.scenarios.office import LETTER, list_rounds, set_addressee
-from tests.support.sending.link_visitor import JANE, YAMADA, revise
-from tests.support.sending.review_page import open_review, press
-from tests.support.sending.signatories import list_choices, list_signatories, sign
-from tests.support.sending.terms import reopen_review
-from tests.support.signoffs.review_form import read_review_form
+from tests.support.scenarios.office import JANE, LETTER, YAMADA, list_rounds, revise, set_addressee
+from tests.support.sending.link_visitor import list_choices, list_signatories
+from tests.support.sending.review_page import open_review, press, read_review_form, reopen_review
 
 AOZORA = "new-青空"
 AGREED = {"text": True, "mandate": True, "corrections": True}
@@ -102,10 +99,10 @@ def test_joint_issuer_has_its_only_option_selected_and_cannot_sign_as_a_supporte
 @pytest.mark.integration
 def test_company_that_was_unnamed_must_opt_in_as_joint_issuer(app, office, visit):
     office.send()
-    sign(visit(), naming="unnamed")
+    visit().sign(naming="unnamed")
     revise(office, issuers=[office.members["Acme, Inc."]])
     assert ["joint issuer" in read_mail(address)[-1] for address in (JANE, YAMADA)] == [True, False]
-    jane = sign(visit())
+    jane = visit().sign()
     assert "chose differently last time" in jane.text
     assert (list_choices(jane, "naming"), list_choices(jane, "naming", "[@checked]")) == (["public"], [])
     assert jane.press("Sign with these details", naming=None).status == 422
@@ -118,7 +115,7 @@ def test_company_that_was_unnamed_must_opt_in_as_joint_issuer(app, office, visit
 @pytest.mark.integration
 def test_letter_can_be_sent_again_without_a_joint_issuer_that_declined(office_site, office, visit):
     view = office.send(rule="1", issuers=[office.members["Acme, Inc."]])
-    sign(visit(YAMADA))
+    visit(YAMADA).sign()
     visit().press("Approve and sign", decision="decline", reason="No.").enter_code("Confirm and send")
     status = office_site.get(office.staff, f"/rounds/{view.id}")
     assert "cannot be issued without Acme, Inc." in status
@@ -138,7 +135,7 @@ def test_letter_can_be_sent_again_without_a_joint_issuer_that_declined(office_si
 @pytest.mark.parametrize("is_issuer", [True, False])
 def test_company_whose_signature_was_voided_stays_on_the_roll(office, visit, is_issuer):
     view = office.send(issuers=[office.members["Acme, Inc."]] if is_issuer else [])
-    sign(visit())
+    visit().sign()
     office.edit("as they are", "as they are not")
     (signoff_id,) = office.column("SELECT id FROM signoff")
     db.run(void_approval, office.staff, round_id=view.id, signoff_id=signoff_id, reason="No authority.")
@@ -154,7 +151,7 @@ def test_default_countries_are_shown_before_they_are_frozen(app, office_site, of
     press(office_site, page, 303, send="1")
     jane = visit()
     assert "Country or region Japan" in " ".join(jane.text.split())
-    sign(jane)
+    jane.sign()
     assert list_signatories(app, office)[0]["location"] == {"en": "Japan"}
 
 
@@ -165,9 +162,9 @@ def test_english_job_title_is_recorded_and_survives_a_revision(app, office, visi
     yamada = visit(YAMADA)
     yamada.press("Approve and sign", title="法務部長", english_title="x" * 300)
     assert (yamada.status, list_choices(yamada, "english_title")) == (422, ["x" * 300])
-    sign(yamada, title="法務部長", english_title="Head of Legal")
+    yamada.sign(title="法務部長", english_title="Head of Legal")
     revise(office)
-    yamada = sign(visit(YAMADA), title="法務部長")
+    yamada = visit(YAMADA).sign(title="法務部長")
     assert list_choices(yamada, "english_title") == ["Head of Legal"]
     yamada.press("Sign with these details")
     assert list_signatories(app, office)[0]["signer"]["title"] == {"ja": "法務部長", "en": "Head of Legal"}
@@ -181,11 +178,11 @@ def test_latin_name_is_recorded_and_survives_a_revision(app, office, visit):
     yamada = visit(YAMADA)
     yamada.press("Approve and sign", title="Counsel", latin_name="やまだ")
     assert (yamada.status, list_choices(yamada, "latin_name")) == (422, ["やまだ"])
-    sign(yamada, latin_name=" Ｔａｒｏ  Yamada")
+    yamada.sign(latin_name=" Ｔａｒｏ  Yamada")
     revise(office)
     yamada = visit(YAMADA)
     assert "Taro" not in "".join(list_choices(yamada, "latin_name")), "a link shows nothing of the answer"
-    assert list_choices(sign(yamada), "latin_name") == ["Taro Yamada"]
+    assert list_choices(yamada.sign(), "latin_name") == ["Taro Yamada"]
     yamada.press("Sign with these details")
     assert list_signatories(app, office)[0]["signer"]["latin_name"] == "Taro Yamada"
     yamada.open(yamada.link)
@@ -217,7 +214,7 @@ def test_invalid_latin_name_is_rejected(name):
 @pytest.mark.integration
 def test_recipient_only_choice_becomes_unnamed_in_a_statement(app, office, visit):
     first = office.send()
-    sign(visit(), naming="addressee")
+    visit().sign(naming="addressee")
     db.run(cancel_round, office.staff, round_id=first.id, reason="It will be a statement.")
     set_addressee(office, {})
     view = revise(office)
@@ -225,7 +222,7 @@ def test_recipient_only_choice_becomes_unnamed_in_a_statement(app, office, visit
     assert list_choices(jane, "naming") == ["public", "unnamed"]
     text = jane.text.replace("The recipients’ details have changed", "")
     assert not {"recipient", "addressee"} & {word[:9] for word in text.lower().split()}
-    assert list_choices(sign(jane), "naming", "[@checked]") == ["unnamed"]
+    assert list_choices(jane.sign(), "naming", "[@checked]") == ["unnamed"]
     jane.press("Sign with these details", naming="addressee")
     assert [entry["consent"] for entry in list_signatories(app, office)] == ["unnamed"]
     assert view.consent_texts["version"] != consents.get_consent_texts()["version"]

@@ -12,9 +12,7 @@ from portal.members.seats.service import add_seat
 from portal.sending.drafts import create_letter
 from tests.support.notifications.queue import enter_server
 from tests.support.scenarios.office import LETTER
-from tests.support.scenarios.signers_page import enter_signers
-from tests.support.sending.review_page import open_review, press
-from tests.support.signoffs.review_form import read_review_form
+from tests.support.sending.review_page import enter_signers, open_review, press, read_review_form
 
 pytestmark = pytest.mark.variation
 

@@ -2,9 +2,8 @@
 
 import pytest
 
-from tests.support.sending.review_page import open_review
+from tests.support.sending.review_page import open_review, read_review_form
 from tests.support.signing import click
-from tests.support.signoffs.review_form import read_review_form
 
 pytestmark = pytest.mark.variation
 

@@ -17,15 +17,15 @@ from tests.support.queued_mail import read_mail
 from tests.support.scenarios.sign_on_desk import Desk
 from tests.support.scenarios.unticking import Unticking
 from tests.support.sending.link_visitor import LinkVisitor
-from tests.support.signoffs.review_form import read_review_form
+from tests.support.sending.review_page import read_review_form
 
 NOVA, TIDE = "pat@nova.example", "pat@tide.example"
 
 
 @pytest.fixture
-def letter(request):
+def letter(app, office):
     """Return the unsent follow-up to a letter that Nova and Tide supported."""
-    letter = Unticking(request)
+    letter = Unticking(app, office)
     desk = Desk(letter.office)
     for name, address in (("Nova", NOVA), ("Tide", TIDE)):
         desk.accept(desk.ask(name, email=address, email_key=address))

@@ -21,7 +21,8 @@ from portal.signoffs.rounds.frame import list_issuer_ids
 from tests.api.scenario import create_api_client
 from tests.bench.query_counter import count_queries
 from tests.support.queued_mail import read_mail
-from tests.support.sending.link_visitor import JANE, LinkVisitor
+from tests.support.scenarios.office import JANE
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sessions import restore_step_up
 from tests.support.table_imports import import_members
 

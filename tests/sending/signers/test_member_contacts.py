@@ -21,8 +21,8 @@ from portal.sending.signers import Signer
 from portal.signoffs.requests import service as requests
 from tests.support.actors import make_actor
 from tests.support.queued_mail import read_mail
+from tests.support.scenarios.office import JANE
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import JANE
 from tests.support.table_imports import import_members
 
 BOB, EVE = "bob@acme.example", "eve@acme.example"

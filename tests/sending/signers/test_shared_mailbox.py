@@ -11,9 +11,9 @@ from portal.members.registry.service import edit_member, load_member
 from portal.members.registry.validation import MemberRow
 from portal.sending import drafts
 from tests.support.queued_mail import read_mail
-from tests.support.scenarios.status_page import ACME
-from tests.support.sending.colleagues import get_signer, set_contact, settle_endings
-from tests.support.sending.link_visitor import JANE, LinkVisitor, revise
+from tests.support.scenarios.office import ACME, JANE, revise, set_contact
+from tests.support.sending.link_holders import get_signer, settle_endings
+from tests.support.sending.link_visitor import LinkVisitor
 
 INFO = "legal@acme.example"
 ANSWER = {"title": "Counsel", "naming": "public"}

@@ -20,8 +20,9 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, SIGNER_FIELDS, get_details
 from tests.support.arguments import circulation_arguments
+from tests.support.scenarios.office import JANE
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import JANE, LinkVisitor
+from tests.support.sending.link_visitor import LinkVisitor
 
 PERSON = {"company": "Acme, Inc.", "name": "Jane Smith", "email": JANE}
 FIRST = {key: f"First {key}" for key in SIGNER_DETAILS}

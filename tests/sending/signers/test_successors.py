@@ -15,9 +15,9 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.closing import abandon_letter, close_due_rounds
 from tests.support.arguments import circulation_arguments
 from tests.support.queued_mail import read_mail
-from tests.support.scenarios.office import LETTER
+from tests.support.scenarios.office import JANE, LETTER
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import JANE, LinkVisitor
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sending.secretary import NEW
 
 pytestmark = pytest.mark.variation

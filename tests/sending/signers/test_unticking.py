@@ -39,8 +39,8 @@ NO_LONGER_ASKED = "is no longer asking your company to sign this letter"
 
 
 @pytest.fixture
-def letter(request):
-    return Unticking(request)
+def letter(app, office):
+    return Unticking(app, office)
 
 
 def read_text(page):

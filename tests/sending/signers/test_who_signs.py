@@ -15,7 +15,8 @@ from portal.sending.signers import Signer
 from portal.signoffs.requests import service as requests
 from tests.support.client import Page
 from tests.support.queued_mail import find_last, read_mail
-from tests.support.sending.link_visitor import LinkVisitor, revise
+from tests.support.scenarios.office import revise
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sessions import client_for
 from tests.support.signing import click
 

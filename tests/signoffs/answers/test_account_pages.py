@@ -6,8 +6,8 @@ from portal.core.errors import Conflict
 from portal.core.permissions import Role
 from tests.support.factories import configure
 from tests.support.queued_mail import read_mail
+from tests.support.scenarios.office import JANE
 from tests.support.scenarios.ways_in import COMPANY_ACCEPT, RECORDED
-from tests.support.sending.link_visitor import JANE
 
 RIN = "rin@acme.example"
 

@@ -24,7 +24,8 @@ from tests.support.letters.form_records import RECORD
 from tests.support.pdf.poppler import extract_pdf_pages, extract_pdf_text, strip_whitespace
 from tests.support.pdf_files import make_pdf
 from tests.support.rows import execute
-from tests.support.sending.link_visitor import YAMADA, LinkVisitor, circulate
+from tests.support.scenarios.office import YAMADA, circulate
+from tests.support.sending.link_visitor import LinkVisitor
 
 pytestmark = pytest.mark.integration
 

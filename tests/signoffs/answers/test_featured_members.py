@@ -19,8 +19,8 @@ from tests.support.actors import make_actor
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.queued_mail import read_mail
 from tests.support.rows import execute
-from tests.support.sending.link_visitor import JANE, LinkVisitor, circulate
-from tests.support.sending.signatories import sign
+from tests.support.scenarios.office import JANE, circulate
+from tests.support.sending.link_visitor import LinkVisitor
 
 DIRK, DANA = "dirk@delta.example", "dana@delta.example"
 LINES = f"ACME, Jane Smith, jane@acme.example\nDelta GmbH, Dirk Roth, {DIRK}\nDelta Ltd, Dana Fox, {DANA}"
@@ -43,7 +43,7 @@ def test_featured_company_confirms_its_sentence_after_the_code(app, case):
     case.send(LINES)
     jane = LinkVisitor(app)
     assert "Members include" not in jane.text
-    sign(jane, works_titles="Paper Moon")
+    jane.sign(works_titles="Paper Moon")
     assert case.column("SELECT id FROM signoff") == []
     assert SENTENCE in jane.text
     assert "“Night Ferry” will be left out" in jane.text
@@ -55,8 +55,8 @@ def test_featured_company_confirms_its_sentence_after_the_code(app, case):
 @pytest.mark.integration
 def test_other_signers_have_no_extra_step(app, case):
     case.send(LINES)
-    assert sign(LinkVisitor(app, DANA)).path.startswith("/signoffs/")
-    assert sign(LinkVisitor(app, DIRK), naming="unnamed").path.startswith("/signoffs/")
+    assert LinkVisitor(app, DANA).sign().path.startswith("/signoffs/")
+    assert LinkVisitor(app, DIRK).sign(naming="unnamed").path.startswith("/signoffs/")
     jane = LinkVisitor(app).start_session()
     assert SENTENCE in jane.text
     assert jane.press("Approve and sign", title="Counsel").path.startswith("/signoffs/")
@@ -82,7 +82,7 @@ def test_approval_pdf_has_only_the_own_sentence_and_only_after_the_code(app, cas
 @pytest.mark.integration
 def test_issued_letter_shows_the_sealed_paragraph_that_the_reader_may_see(app, case):
     view = case.send(LINES, rule="1")
-    jane = sign(LinkVisitor(app), works_titles="paper moon").press("Sign with these details")
+    jane = LinkVisitor(app).sign(works_titles="paper moon").press("Sign with these details")
     dirk = LinkVisitor(app, DIRK).start_session()
     db.run(close_round, case.staff, round_id=view.id)
     digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}

@@ -27,9 +27,9 @@ from portal.signoffs.rounds.closing import close_round
 from tests.support.arguments import make_offline_entry
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.queued_mail import read_mail
+from tests.support.scenarios.office import JANE, revise
 from tests.support.sending import sign_on_visitor as sign_on
-from tests.support.sending.link_visitor import JANE, revise
-from tests.support.sending.signatories import list_choices, list_signatories, sign
+from tests.support.sending.link_visitor import list_choices, list_signatories
 
 SIGNERS = LetterOptions(signatories=SignatoryStyle.signers)
 FRAME = {"presentation": {"signatories": "signers"}}
@@ -83,7 +83,7 @@ def test_joint_issuer_prints_its_president_and_the_evidence_names_who_acted(app,
     jane = visit().press("Approve and sign", title="Counsel", printed_name="Ada Quill")
     assert (jane.status, list_choices(jane, "printed_name")) == (422, ["Ada Quill"])
     assert "Ada Quill, unless you enter" in jane.text
-    assert DECLARED in sign(jane, printed_title="President").text
+    assert DECLARED in jane.sign(printed_title="President").text
     email = " ".join(read_mail(JANE)[-1].split())
     assert all(text in email for text in ("Jane Smith has signed", DECLARED, "Name us publicly"))
     record = build_record(app, office)
@@ -104,7 +104,7 @@ def test_name_survives_a_detour_and_is_confirmed_after_a_revision(app, office, v
     revise(office)
     jane = visit()
     assert list_choices(jane, "printed_name") == [""]
-    assert "not been recorded yet" in sign(jane).text
+    assert "not been recorded yet" in jane.sign().text
     assert DECLARED in jane.press("Sign with these details").text
     jane.open(jane.link).press("Ask someone else to sign", printed_name="", printed_title="")
     jane.open(jane.link).press("Approve and sign")
@@ -140,7 +140,7 @@ def test_resubmitted_form_with_another_name_is_not_taken_for_a_repeat(office, vi
 
 def test_details_that_name_a_hidden_company_are_omitted(app, office, visit):
     office.send(letter_options=SIGNERS)
-    sign(visit(), printed_name="Ada Quill", printed_title="Chair of 株式会社青空")
+    visit().sign(printed_name="Ada Quill", printed_title="Chair of 株式会社青空")
     assert "signer" not in list_signatories(app, office)[0]
 
 

@@ -12,7 +12,8 @@ from tests.support.app import client_of
 from tests.support.client import Page
 from tests.support.factories import configure
 from tests.support.rows import execute
-from tests.support.sending.link_visitor import LinkVisitor, circulate
+from tests.support.scenarios.office import circulate
+from tests.support.sending.link_visitor import LinkVisitor
 
 pytestmark = pytest.mark.integration
 STAGES = ["signing", pytest.param("comments", marks=pytest.mark.variation)]

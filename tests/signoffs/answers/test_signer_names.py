@@ -15,8 +15,9 @@ from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.requests.stage import build_round_stage
 from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
 from tests.support.queued_mail import read_mail
+from tests.support.scenarios.office import JANE, revise
 from tests.support.scenarios.signer_names import ANSWER, SignerNames
-from tests.support.sending.link_visitor import JANE, LinkVisitor, revise
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sessions import client_for
 
 NEW = "Jane Smyth"

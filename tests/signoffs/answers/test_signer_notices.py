@@ -3,7 +3,8 @@
 import pytest
 
 from portal.signoffs.models import Visibility
-from tests.support.sending.link_visitor import JANE, YAMADA, LinkVisitor
+from tests.support.scenarios.office import JANE, YAMADA
+from tests.support.sending.link_visitor import LinkVisitor
 
 WHO, HOW_MANY = "Who else has signed?", "How many have signed?"
 

@@ -31,7 +31,7 @@ from tests.support.campaigns import change_recipient
 from tests.support.client import Page
 from tests.support.notifications.queue import enter_server
 from tests.support.queued_mail import read_mail
-from tests.support.sending.link_visitor import JANE
+from tests.support.scenarios.office import JANE
 
 pytestmark = pytest.mark.both_databases
 

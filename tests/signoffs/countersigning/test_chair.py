@@ -19,8 +19,8 @@ from tests.support.actors import make_actor
 from tests.support.app import client_of
 from tests.support.factories import configure
 from tests.support.queued_mail import read_mail
-from tests.support.scenarios.office import ROLES
-from tests.support.sending.link_visitor import JANE, LinkVisitor, circulate
+from tests.support.scenarios.office import JANE, ROLES, circulate
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sessions import client_for
 from tests.support.stubs import replace_function
 

@@ -21,8 +21,8 @@ from portal.signoffs.offline.service import record_confirmed_answer
 from portal.signoffs.requests import service as requests
 from portal.web.jinja.filters import get_user_timezone
 from tests.support.queued_mail import read_mail
-from tests.support.scenarios.office import LETTER
-from tests.support.sending.link_visitor import JANE, YAMADA, LinkVisitor
+from tests.support.scenarios.office import JANE, LETTER, YAMADA
+from tests.support.sending.link_visitor import LinkVisitor
 
 pytestmark = pytest.mark.integration
 BRIAN, ORLA = "brian@boyne.example", "orla@boyne.example"

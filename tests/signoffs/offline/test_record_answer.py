@@ -16,9 +16,8 @@ from portal.signoffs.signed_works.signing_list import parse_titles
 from portal.works.formats.doubts import UNANSWERED
 from tests.signoffs.views.browsing import Tab, answer_questions, read_questions
 from tests.support.queued_mail import read_mail
-from tests.support.scenarios.office import ACME, KIM, LINES, ORLA, add_second_staff
-from tests.support.sending.link_visitor import JANE, LinkVisitor, revise
-from tests.support.sending.signatories import list_signatories
+from tests.support.scenarios.office import ACME, JANE, KIM, LINES, ORLA, add_second_staff, revise
+from tests.support.sending.link_visitor import LinkVisitor, list_signatories
 
 pytestmark = pytest.mark.integration
 APPROVE, EMAIL = "Record approval and authority to send", "Yes, add us. <b>Jane</b>"

@@ -23,18 +23,17 @@ from tests.support.actors import anonymous_actor
 from tests.support.factories import configure
 from tests.support.queued_mail import list_mail, read_mail
 from tests.support.scenarios.link_signer import actor_at
-from tests.support.sending.colleagues import (
+from tests.support.scenarios.office import JANE, OMAR, circulate, revise, set_contact
+from tests.support.sending.link_holders import (
     LENA,
     NEW,
-    OMAR,
     add_colleague,
     get_signer,
     get_token,
     is_live,
-    set_contact,
     settle_endings,
 )
-from tests.support.sending.link_visitor import JANE, LinkVisitor, circulate, revise
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sending.review_page import open_review, press
 from tests.support.signoffs.requests import start_code_session
 

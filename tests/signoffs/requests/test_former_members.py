@@ -26,9 +26,10 @@ from portal.signoffs.signed_works.entries import list_entries
 from tests.support.queued_mail import read_mail
 from tests.support.scenarios.corrections import confirm, propose_recipient
 from tests.support.scenarios.link_signer import actor_at
-from tests.support.scenarios.status_page import ACME, Status
-from tests.support.sending.colleagues import OMAR, add_colleague, get_token, is_live
-from tests.support.sending.link_visitor import JANE, YAMADA, LinkVisitor, circulate, revise
+from tests.support.scenarios.office import ACME, JANE, OMAR, YAMADA, circulate, revise
+from tests.support.scenarios.status_page import Status
+from tests.support.sending.link_holders import add_colleague, get_token, is_live
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sessions import client_for
 from tests.support.signoffs.requests import create_account, start_code_session
 

@@ -14,7 +14,7 @@ from portal.signoffs.rounds.reminders import send_link
 from tests.support.actors import anonymous_actor
 from tests.support.factories import PASSWORD, configure
 from tests.support.queued_mail import find_last, read_mail
-from tests.support.sending.link_visitor import JANE, YAMADA
+from tests.support.scenarios.office import JANE, YAMADA
 from tests.support.signoffs.requests import create_account
 
 

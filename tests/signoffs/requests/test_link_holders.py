@@ -32,8 +32,8 @@ from tests.support.client import submit
 from tests.support.drafting.word_editor import read_part
 from tests.support.factories import configure
 from tests.support.queued_mail import read_secret
-from tests.support.scenarios.office import LETTER
-from tests.support.sending.link_holders import JANE, LINES, OMAR, YUI, Holder, read_emails
+from tests.support.scenarios.office import JANE, LETTER, OMAR
+from tests.support.sending.link_holders import LINES, YUI, Holder, read_emails
 from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.signoffs.requests import latest_token
 

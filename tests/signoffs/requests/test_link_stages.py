@@ -23,8 +23,8 @@ from tests.support.app import client_of
 from tests.support.factories import configure
 from tests.support.queued_mail import find_last, read_mail
 from tests.support.rows import execute
-from tests.support.scenarios.office import LINES
-from tests.support.sending.link_visitor import JANE, YAMADA, LinkVisitor, circulate, revise
+from tests.support.scenarios.office import JANE, LINES, YAMADA, circulate, revise
+from tests.support.sending.link_visitor import LinkVisitor
 
 
 def manage(office, use_case, **arguments):

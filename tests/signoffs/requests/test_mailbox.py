@@ -18,7 +18,7 @@ from tests.support.factories import configure
 from tests.support.rows import insert, update
 from tests.support.scenarios.link_signer import read_secrets
 from tests.support.sessions import ensure_authenticator
-from tests.support.signoffs.mailbox import ask, sign_in, visitor
+from tests.support.signoffs.code_sessions import ask, sign_in, visitor
 from tests.support.signoffs.requests import (
     EMAIL,
     create_account,

@@ -7,8 +7,8 @@ import pytest
 
 from tests.support.factories import configure
 from tests.support.queued_mail import find_last
+from tests.support.scenarios.office import JANE, circulate
 from tests.support.scenarios.ways_in import RECORDED
-from tests.support.sending.link_visitor import JANE, circulate
 
 GUESSES = "throttle WHERE key LIKE '%guess%' AND count > 0"
 

@@ -16,8 +16,8 @@ from portal.members.seats.service import end_seat, list_active_seats
 from portal.signoffs.requests.service import request_signature
 from tests.support.factories import PASSWORD, configure
 from tests.support.queued_mail import find_last
+from tests.support.scenarios.office import JANE
 from tests.support.scenarios.ways_in import COMPANY_ACCEPT, COMPANY_SIGN_IN, RECORDED
-from tests.support.sending.link_visitor import JANE
 from tests.support.signoffs.requests import create_account
 
 KAI = "kai@acme.example"

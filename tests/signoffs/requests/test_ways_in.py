@@ -13,9 +13,8 @@ from portal.sending.signers import read_signer_table
 from tests.support.arguments import circulation_arguments
 from tests.support.factories import PASSWORD, configure
 from tests.support.queued_mail import find_last
-from tests.support.scenarios.office import LINES
+from tests.support.scenarios.office import JANE, LINES
 from tests.support.scenarios.ways_in import COMPANY_ACCEPT, COMPANY_SIGN_IN, RECORDED
-from tests.support.sending.link_visitor import JANE
 
 KAI, SUCCESSOR = "kai@acme.example", {"name": "Rin Oda", "email": "rin@acme.example"}
 

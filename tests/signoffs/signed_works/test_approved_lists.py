@@ -14,7 +14,8 @@ from portal.signoffs.rounds.reopening import reopen_round
 from portal.web.installation import current_files
 from tests.signoffs.views.browsing import Tab
 from tests.support.queued_mail import read_mail
-from tests.support.sending.link_visitor import JANE, LinkVisitor, revise
+from tests.support.scenarios.office import JANE, revise
+from tests.support.sending.link_visitor import LinkVisitor
 
 ACME, OMAR = "Acme, Inc.", "omar@acme.example"
 APPROVE = "Record approval and authority to send"

@@ -9,7 +9,8 @@ from portal.members.people.service import add_colleague
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.endings import settle_ending
 from portal.signoffs.rounds.closing import close_round
-from tests.support.sending.link_visitor import JANE, LinkVisitor
+from tests.support.scenarios.office import JANE
+from tests.support.sending.link_visitor import LinkVisitor
 
 OMAR = "omar@acme.example"
 

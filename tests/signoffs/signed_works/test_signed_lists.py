@@ -28,9 +28,10 @@ from portal.works.lists.uploads import confirm_upload
 from portal.works.submissions.reuse import fill_list
 from portal.works.submissions.service import submit_list
 from tests.support.actors import make_actor
-from tests.support.audit.readers import run_worker
+from tests.support.scenarios.office import JANE
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.link_visitor import JANE, LinkVisitor
+from tests.support.sending.link_visitor import LinkVisitor
+from tests.support.worker import run_worker
 
 ACME, OMAR = "Acme, Inc.", "omar@acme.example"
 

@@ -158,7 +158,7 @@ def test_tab_opened_before_the_first_code_can_switch_language(site, round_id):
 def test_expired_code_session_signs_with_new_code_and_keeps_input(site, round_id):
     request_signer(site, round_id)
     page = start_session(link := open_link(site))
-    expire_sessions(site)
+    expire_sessions()
     assert page.open(page.path).path == link.path
     assert RECEIPT in sign(page, title="Director", naming="unnamed").text
     assert get_answer(site, round_id).consents.naming == "unnamed"
@@ -168,7 +168,7 @@ def test_expired_code_session_signs_with_new_code_and_keeps_input(site, round_id
 def test_expired_code_session_resumes_page_or_form_after_new_code(site, round_id):
     request_signer(site, round_id)
     receipt = sign(open_link(site))
-    expire_sessions(site)
+    expire_sessions()
     prompt = receipt.open(receipt.path)
     assert len(read_secrets("signoffs/code")) == 1
     prompt = prompt.press("Send a new code").press("Continue", email_code="wrong")
@@ -176,7 +176,7 @@ def test_expired_code_session_resumes_page_or_form_after_new_code(site, round_id
     assert prompt.enter_code("Continue").path == receipt.path
 
     form = receipt.open(f"/rounds/{round_id}/withdraw")
-    expire_sessions(site)
+    expire_sessions()
     prompt = form.press("Withdraw", reason="The board objects.")
     assert "The board objects." in prompt.text
     assert "The board objects." in prompt.enter_code("Continue").press("Resubmit form").text

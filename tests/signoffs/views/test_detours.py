@@ -48,7 +48,7 @@ def test_input_survives_each_detour_of_a_session_and_a_new_code(site, round_id, 
         other = page.press(label, **(typed := TYPED | {"title": label}))
         assert (other.status, other.path == page.path) == (200, False)
         assert read_input(page.open(page.path)) == typed
-    expire_sessions(site)
+    expire_sessions()
     page.open(other.path).press("Send a new code").enter_code("Continue")
     assert read_input(page.open(page.path)) == typed
     assert get_answer(site, round_id) is None

@@ -7,10 +7,11 @@ from portal.core.permissions import Role
 from portal.rehearsal.scenario import seal_letter
 from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.rounds.closing import close_round
-from tests.support.drafting.letters import publish_pdf
+from tests.support.drafting.working_copy import publish_pdf
 from tests.support.pdf_files import make_pdf
 from tests.support.scenarios import ways_in
-from tests.support.sending.link_visitor import JANE, LinkVisitor, circulate, revise
+from tests.support.scenarios.office import JANE, circulate, revise
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.statements import assert_no_statements_while_rendering
 
 

@@ -15,13 +15,14 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.identity.people.service import create_person
 from portal.members.seats.service import add_seat
 from tests.support.audit.contents import read_emails
 from tests.support.client import CODE_PATTERN, Page, get_form, read_form
 from tests.support.crawl import SimilarUrlFilter, resolve_local_url
+from tests.support.factories import make_account
 from tests.support.sessions import client_for, ensure_authenticator
 from tests.support.tiers import PATIENCE
+from tests.support.worker import run_worker
 
 _NOT_CRAWLED = re.compile(r"/(static|help|inbox|sign-in|styleguide|account|api/docs)\b")
 """These say nothing about a case, apart from the test inbox and the demo's list of accounts."""
@@ -70,10 +71,6 @@ def build_urls(app: Flask, values: Mapping[str, object], *, plain: bool = False)
     ]
 
 
-def run_worker(app: Flask) -> None:
-    app.extensions["rensho-worker"]().drain()
-
-
 def enter_by_link(app: Flask, email: str, link: str) -> FlaskClient:
     """Open a personal link and, if it offers a code, enter that."""
     client, outbox = FlaskClient(app), app.extensions["rensho-settings"].outbox_dir
@@ -104,14 +101,7 @@ def _submit(client: FlaskClient, page: TestResponse, name: str, value: str) -> T
 def enter_by_account(app: Flask, member_id: str) -> FlaskClient:
     """Give a member a new account, as staff may at any time, and sign in with it."""
     actor = system_actor(datetime.now(UTC))
-    person = db.run(
-        create_person,
-        actor,
-        email=f"{new_id()}@reader.example",
-        name="Robin Reader",
-        language="en",
-        password="paper boats under the bridge",
-    )
+    person = make_account(f"{new_id()}@reader.example", "Robin Reader")
     ensure_authenticator(person.id)
     roles = [Role.manager, Role.contributor]
     seat = db.run(add_seat, actor, person_id=person.id, member_id=member_id, roles=roles, title={})

@@ -3,10 +3,11 @@
 from portal import db
 from portal.core.actor import Actor
 from portal.document import edits, plain_text
-from portal.drafting import service, working_copy
+from portal.drafting import service
 from portal.drafting.discussion import comments, policy, proposal_queries, proposals
 from portal.drafting.models import ReadConfirmation
 from portal.drafting.visibility import Audience
+from tests.support.drafting.working_copy import edit_text, load_working_copy
 
 
 def get_signatory(scenario, n=0):
@@ -65,23 +66,15 @@ def rewording(scenario, new="We ask for an answer.", language="en"):
 
 
 def get_working_text(scenario, language="en"):
-    copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
-    return plain_text.parse_source(copy[language].text)
+    return plain_text.parse_source(load_working_copy(scenario.staff, scenario.letter_id)[language].text)
 
 
 def edit_working_copy(scenario, change, language="en"):
     """Edit the working copy directly, as staff."""
-    copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     text = plain_text.text_to_source(
-        edits.apply_changes(plain_text.parse_source(copy[language].text), [change]), language
+        edits.apply_changes(get_working_text(scenario, language), [change]), language
     )
-    db.run(
-        working_copy.save_texts,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        texts={language: text},
-        versions={language: copy[language].version},
-    )
+    edit_text(scenario.staff, scenario.letter_id, lambda _old: text, language)
 
 
 def list_proposals(scenario, actor=None):

@@ -3,12 +3,9 @@
 from dataclasses import replace
 from datetime import UTC, datetime
 
-from portal import db
 from portal.document.plain_text import remove_ids, text_to_source
-from portal.drafting import working_copy
 from portal.drafting.docx.writer import DocxMetadata, write_docx
-from portal.drafting.imports.reader import import_file, import_text
-from portal.drafting.imports.service import replace_letter
+from portal.drafting.imports.reader import import_text
 from tests.support.html_checks import page
 
 ENGLISH = """\
@@ -166,22 +163,3 @@ def list_image_urls(response):
     return [
         image.get("src") for image in page(response.text).iter("img") if image.get("class") == "letter-image"
     ]
-
-
-def get_versions(staff, letter_id):
-    copy = db.read(working_copy.get_working_copy, staff, letter_id=letter_id)
-    return {code: text.version for code, text in copy.items()}
-
-
-def upload_pdf(staff, letter_id, data, files):
-    """Replace the working copy with the PDF *data*, and return its document."""
-    imported, versions = import_file(data, "letter.pdf"), get_versions(staff, letter_id)
-    db.run(replace_letter, staff, letter_id=letter_id, imported=imported, files=files, versions=versions)
-    return db.read(working_copy.parse_working_copy, staff, letter_id=letter_id)
-
-
-def publish_pdf(staff, letter_id, data, files):
-    """Upload the PDF *data*, and return the revision that publishes it."""
-    upload_pdf(staff, letter_id, data, files)
-    versions = get_versions(staff, letter_id)
-    return db.run(working_copy.publish_revision, staff, letter_id=letter_id, versions=versions, note="Final.")

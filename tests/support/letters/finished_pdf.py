@@ -13,6 +13,7 @@ from portal.lib.pdf.images import read_image
 from tests.support.letters.form_records import strip_whitespace
 from tests.support.letters.record_examples import CHART
 from tests.support.letters.seal_examples import make_example_projection
+from tests.support.pdf_files import write_raw_pdf
 
 FIRST_PAGE = 3
 """The object number of the upload's first page."""
@@ -35,11 +36,7 @@ def make_upload(text=b"We agree.", tags=b"/StructTreeRoot 7 0 R", padding=b""):
         b"<</S/P/P 7 0 R/Pg 3 0 R/K 0>>",
         b"<</Type/Font/Subtype/Type1/BaseFont/Helvetica>>",
     ]
-    data, table = b"%PDF-1.4\n", b"xref\n0 10\n0000000000 65535 f \n"
-    for number, body in enumerate(objects, 1):
-        table += b"%010d 00000 n \n" % len(data)
-        data += b"%d 0 obj\n%b\nendobj\n" % (number, body)
-    return data + table + b"trailer <</Root 1 0 R/Size 10>>\nstartxref\n%d\n%%%%EOF\n" % len(data)
+    return write_raw_pdf(objects, b"1.4")
 
 
 APPROVED, OTHER = make_upload(), make_upload(b"We object")

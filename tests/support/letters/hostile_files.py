@@ -2,6 +2,8 @@
 
 import zlib
 
+from tests.support.pdf_files import write_raw_pdf
+
 PAGES = 2_000
 MEASURE = """
 import json, resource, sys, time
@@ -41,13 +43,4 @@ def deep():
         )
         objects.append(b"<< /Type /Page /Parent %d 0 R /MediaBox [0 0 9 9] /Contents 2 0 R >>" % number)
     objects.append(b"<< /Type /Page /MediaBox [0 0 9 9] /Contents 2 0 R >>")
-    out, offsets = bytearray(b"%PDF-1.7\n"), []
-    for number, item in enumerate(objects, start=1):
-        offsets.append(len(out))
-        out += b"%d 0 obj\n%s\nendobj\n" % (number, item)
-    start = len(out)
-    out += b"xref\n0 %d\n0000000000 65535 f \n" % (len(objects) + 1) + b"".join(
-        b"%010d 00000 n \n" % item for item in offsets
-    )
-    out += b"trailer\n<< /Size %d /Root 1 0 R >>\nstartxref\n%d\n%%%%EOF\n" % (len(objects) + 1, start)
-    return bytes(out)
+    return write_raw_pdf(objects)

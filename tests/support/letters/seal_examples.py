@@ -82,30 +82,27 @@ def make_example_projection(edition=EditionKind.addressee, **changes):
     """Return a projection and its schedule that name the example seal and log."""
     defaults = {
         "log": {"origin": LOG.name, "vkey": LOG.verifier.vkey},
-        "seal": {
-            "subject": get_test_sealer().subject,
-            "fingerprint": get_test_sealer().fingerprint,
-            "self_made": True,
-            "timestamped": False,
-        },
+        "seal": make_seal_facts(timestamped=False),
     }
     full = build_full_record(make_letter_content(4, **(defaults | changes)), SIGNATORIES, WORKS, salt=SALT)
     return project_record(full, edition, WORKS)
 
 
-def make_log_entry(data, projection, schedule, **changes):
-    """Return the log entry for one sealed edition."""
-    digests = {
-        "file": digest_bytes(data),
-        "projection": digest_bytes(canonical_json(projection)),
-        "schedule": digest_bytes(schedule),
-    }
+def make_log_entry(data, projection, schedule, *others, **changes):
+    """Return the log entry for a sealed edition, and for any *others* as (PDF, projection, schedule)."""
     payload = {
         "reference": projection["reference"],
         "rehearsal": projection["rehearsal"],
         "revision": projection["revision"]["digest"],
         "commitment": projection["commitment"],
-        "editions": {projection["edition"]: digests},
+        "editions": {
+            record["edition"]: {
+                "file": digest_bytes(pdf),
+                "projection": digest_bytes(canonical_json(record)),
+                "schedule": digest_bytes(rows),
+            }
+            for pdf, record, rows in ((data, projection, schedule), *others)
+        },
     }
     return canonical_json(
         {"v": 1, "kind": "letters:letter:issued", "subject": "i", "payload": payload} | changes
@@ -114,17 +111,7 @@ def make_log_entry(data, projection, schedule, **changes):
 
 def make_log_proof(entry, signer=LOG):
     """Return a proof of *entry* in a log with three entries."""
-    leaves = [merkle.leaf_hash(b"before"), merkle.leaf_hash(entry), merkle.leaf_hash(b"after")]
-    nodes = {}
-    for size, leaf in enumerate(leaves):
-        for level, index, value in merkle.append_leaf(size, leaf, lambda *key: nodes[key]):
-            nodes[level, index] = value
-
-    def read(*key):
-        return nodes[key]
-
-    note = sign_checkpoint(signer, 3, merkle.compute_root(3, read))
-    return TlogProof(1, tuple(merkle.prove_inclusion(1, 3, read)), note, entry).text()
+    return make_log_proofs([b"before", entry, b"after"], signer)[1]
 
 
 @lru_cache
@@ -133,3 +120,32 @@ def make_sealed_letter(edition=EditionKind.addressee):
     projection, schedule = make_example_projection(edition)
     data = seal_pdf(render_stub_pdf(projection, schedule), get_test_sealer(), reason="Issued", at=AT)
     return data, projection, schedule, make_log_proof(make_log_entry(data, projection, schedule))
+
+
+def make_seal_facts(*, timestamped: bool) -> dict[str, object]:
+    """Return the record's ``seal`` section."""
+    test_sealer = get_test_sealer()
+    return {
+        "subject": test_sealer.subject,
+        "fingerprint": test_sealer.fingerprint,
+        "self_made": True,
+        "timestamped": timestamped,
+    }
+
+
+def make_log_proofs(entries: list[bytes], signer: Signer = LOG) -> list[str]:
+    """Return a proof for each entry, from one log that holds them in this order."""
+    nodes: dict[tuple[int, int], bytes] = {}
+
+    def read(level: int, index: int) -> bytes:
+        return nodes[level, index]
+
+    for size, entry in enumerate(entries):
+        for level, index, value in merkle.append_leaf(size, merkle.leaf_hash(entry), read):
+            nodes[level, index] = value
+    size = len(entries)
+    note = sign_checkpoint(signer, size, merkle.compute_root(size, read))
+    return [
+        TlogProof(index, tuple(merkle.prove_inclusion(index, size, read)), note, entry).text()
+        for index, entry in enumerate(entries)
+    ]

@@ -4,12 +4,10 @@ from datetime import UTC, datetime
 
 import pytest
 
-from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.members.registry.service import set_association
 from tests.support.app import create_test_app
-from tests.support.factories import ASSOCIATION, PASSWORD, add_staff
+from tests.support.factories import PASSWORD, add_staff, create_association
 from tests.support.servers import free_port
 from tests.support.sessions import AccountBrowser
 
@@ -27,16 +25,9 @@ ACCOUNT = {**MAIL, "user": "office@alliance.example", "smtp_password": SECRET}
 
 @pytest.fixture
 def open_portal(sqlite_database, tmp_path):
-    db.run(set_association, SYSTEM, **ASSOCIATION, language="en", settings={"assurance": "standard"})
+    create_association(language="en", settings={"assurance": "standard"})
     add_staff(ADMIN, Role.administrator, Role.case_manager, password=PASSWORD)
-
-    def open_with(**changes) -> AccountBrowser:
-        browser = AccountBrowser(create_test_app(tmp_path, **changes))
-        browser.sign_in(ADMIN, PASSWORD)
-        browser.post("/language", page="/settings", language="en")
-        return browser
-
-    return open_with
+    return lambda **changes: sign_in_as_administrator(create_test_app(tmp_path, **changes))
 
 
 @pytest.fixture
@@ -47,3 +38,9 @@ def administrator(open_portal) -> AccountBrowser:
 def get_current(browser: AccountBrowser):
     """Return the installation with its stored settings applied."""
     return browser.client.application.extensions["rensho-installation"].current()
+
+
+def sign_in_as_administrator(app) -> AccountBrowser:
+    browser = AccountBrowser(app).sign_in(ADMIN, PASSWORD)
+    browser.post("/language", page="/settings", language="en")
+    return browser

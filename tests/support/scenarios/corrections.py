@@ -47,10 +47,7 @@ def propose_texts(session, actor, *, round_id, texts, reason):
     versions = {code: draft.version for code, draft in copy.items()}
     working_copy.save_texts(session, actor, letter_id=letter_id, texts=texts, versions=versions)
     shown = working_copy.parse_working_copy(session, actor, letter_id=letter_id).digest
-    corrections.submit_working_copy(
-        session, actor, round_id=round_id, expected_digest=shown, reason=reason, confirmation=None
-    )
-    return corrections.get_pending_correction(session, actor, round_id=round_id)
+    return _submit_edit(session, actor, round_id, shown, reason)
 
 
 def propose(scenario, change=add_comma, actor=None, reason="A comma was missing."):
@@ -63,15 +60,7 @@ def propose_recipient(scenario, actor=None, **details):
     actor, round_id = actor or scenario.staff, scenario.round.id
     change_recipient(actor, scenario.round.campaign_id, **details)
     shown = db.read(edits.find_edit, actor, letter_id=scenario.letter_id).digest
-    db.run(
-        corrections.submit_working_copy,
-        actor,
-        round_id=round_id,
-        expected_digest=shown,
-        reason="A slip.",
-        confirmation=None,
-    )
-    return db.read(corrections.get_pending_correction, actor, round_id=round_id)
+    return db.run(_submit_edit, actor, round_id, shown, "A slip.")
 
 
 def correct_address(session, actor, *, colleague, round_id, window, suite=131):
@@ -82,16 +71,14 @@ def correct_address(session, actor, *, colleague, round_id, window, suite=131):
     street = lines[1:] if lines[0].startswith("Suite ") else lines
     lines = street if lines[0] == f"Suite {suite}" else [f"Suite {suite}", *street]
     update_addressee(session, actor, old.id, address={**old.addressee["address"], "en": lines})
+    shown = edits.find_edit(session, actor, letter_id=view.letter_id).digest
+    pending = _submit_edit(session, actor, round_id, shown, "A typo.")
     terms = {
-        "round_id": round_id,
-        "expected_digest": edits.find_edit(session, actor, letter_id=view.letter_id).digest,
+        "expected_digest": shown,
+        "accepted": [finding.key for finding in pending.findings],
+        "window": window,
     }
-    corrections.submit_working_copy(session, actor, reason="A typo.", confirmation=None, **terms)
-    pending = corrections.get_pending_correction(session, actor, round_id=round_id)
-    keys = [finding.key for finding in pending.findings]
-    corrections.confirm_correction(
-        session, colleague, correction_id=pending.id, accepted=keys, window=window, **terms
-    )
+    corrections.confirm_correction(session, colleague, round_id=round_id, correction_id=pending.id, **terms)
     return lines
 
 
@@ -124,3 +111,10 @@ def submit_objection(scenario, member, at=None, shown=None):
         expected_digest=shown or scenario.round.revision_digest,
         reason="No.",
     )
+
+
+def _submit_edit(session, actor, round_id, shown, reason):
+    """Propose the letter's unsent changes as a correction, and return it."""
+    terms = {"expected_digest": shown, "reason": reason, "confirmation": None}
+    corrections.submit_working_copy(session, actor, round_id=round_id, **terms)
+    return corrections.get_pending_correction(session, actor, round_id=round_id)

@@ -1,7 +1,6 @@
 """A new installation, and users who work in it over HTTP."""
 
 import re
-from email import message_from_bytes, policy
 
 import pytest
 from flask import Flask
@@ -10,6 +9,7 @@ from portal import db
 from portal.app import create_app
 from portal.config.environment import from_environment
 from portal.core.ids import new_id
+from tests.support.audit.contents import read_emails
 from tests.support.cli import run_command
 from tests.support.client import Browser, read_authenticator
 from tests.support.databases import empty_postgres
@@ -29,11 +29,8 @@ class User(Browser):
     def follow_mail(self, prefix: str) -> User:
         """Open the newest link starting with *prefix* that was mailed to this user."""
         run_worker(self.app)
-        files = sorted(self.app.extensions["rensho-settings"].outbox_dir.glob("*.eml"))
-        mails = [message_from_bytes(file.read_bytes(), policy=policy.default) for file in files]
-        text = "\n".join(
-            mail.get_body(("plain",)).get_content() for mail in mails if self.email in mail["To"]
-        )
+        mails = read_emails(self.app.extensions["rensho-settings"].outbox_dir)
+        text = "\n".join(mail.body for mail in mails if self.email in mail.to)
         return self.open(re.findall(rf"http://localhost:8000({prefix}\S+)", text)[-1])
 
     def accept_invitation(self) -> User:

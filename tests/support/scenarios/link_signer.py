@@ -11,13 +11,12 @@ from portal.notifications import mailer
 from portal.notifications.models import Message
 from portal.signoffs import service as signoffs
 from portal.signoffs.models import Visibility
-from portal.signoffs.requests import service as requests
 from portal.web.context import current_actor
 from portal.wiring.current_user import load_user
 from portal.works.submissions.latest import get_latest_submission
 from tests.support.client import hidden_fields, require_status
 from tests.support.queued_mail import list_message_rows
-from tests.support.signoffs.requests import EMAIL, set_invited, start_code_session
+from tests.support.signoffs.requests import EMAIL, request_signature, set_invited, start_code_session
 from tests.support.stubs import replace_function
 
 
@@ -53,16 +52,7 @@ class Signer:
 
 
 def request_signer(site, round_id):
-    db.run(
-        requests.request_signature,
-        site.scenario.staff,
-        round_id=round_id,
-        member_id=site.scenario.member_ids[0],
-        name="Aoki Ren",
-        email=EMAIL,
-        language="en",
-        message="Thank you for your help.",
-    )
+    request_signature(site, round_id, 0, language="en", message="Thank you for your help.")
     return Signer(site)
 
 

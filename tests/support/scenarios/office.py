@@ -13,7 +13,7 @@ from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.imports.reader import import_text
 from portal.identity.people.service import create_person
-from portal.members.registry.service import create_member, set_association
+from portal.members.registry.service import create_member, edit_member, load_member, set_association
 from portal.members.registry.validation import MemberRow
 from portal.members.seats.service import add_seat
 from portal.sending import service as sending
@@ -22,16 +22,18 @@ from portal.sending.review import build_review
 from portal.sending.signers import read_signer_table
 from portal.signoffs.rounds.queries import list_letter_rounds
 from tests.support.actors import make_actor
-from tests.support.arguments import sending_arguments
+from tests.support.arguments import circulation_arguments, sending_arguments
 from tests.support.campaigns import change_recipient
 from tests.support.db_snapshots import fill_or_restore
+from tests.support.drafting.working_copy import edit_text
 from tests.support.factories import add_user
 from tests.support.scenario import start_of_minute
 
 LETTER = "# Harbour fees\n\nDear Minister,\n\nPlease keep the fees as they are.\n\nYours sincerely,"
 LINES = "ACME, Jane Smith, jane@acme.example\n株式会社青空, 山田 太郎, yamada@aozora.example"
 ROLES = (Role.administrator, Role.case_manager, Role.officer)
-ACME = "Acme, Inc."
+ACME, AOZORA = "Acme, Inc.", "株式会社青空"
+JANE, OMAR, YAMADA = "jane@acme.example", "omar@acme.example", "yamada@aozora.example"
 KIM, ORLA = "kim@ha.example", "orla@boyne.example"
 
 
@@ -60,9 +62,7 @@ class Office:
         return db.read(build_review, self.staff, letter_id=self.letter.id, signers=signers)
 
     def edit(self, old, new):
-        copy = db.read(working_copy.get_working_copy, self.staff, letter_id=self.letter.id)["en"]
-        texts, versions = {"en": copy.text.replace(old, new)}, {"en": copy.version}
-        db.run(working_copy.save_texts, self.staff, letter_id=self.letter.id, texts=texts, versions=versions)
+        edit_text(self.staff, self.letter.id, lambda text: text.replace(old, new))
 
     def add_translation(self, language):
         copy = db.read(working_copy.get_working_copy, self.staff, letter_id=self.letter.id)["en"]
@@ -78,6 +78,12 @@ class Office:
     def column(self, query):
         """Run an SQL query and return its first column."""
         return db.read(lambda session, _actor: list(session.scalars(sa.text(query))), self.staff)
+
+    def start_letter(self, addressee="Ministry", actor=None, **options):
+        """Turn to a new letter with the text `LETTER`."""
+        options |= {"addressee": {"names": {"en": addressee}}, "imported": import_text(LETTER, markdown=True)}
+        self.letter = db.run(create_letter, actor or self.staff, **options)
+        return self
 
 
 def build_office(session, actor):
@@ -140,3 +146,26 @@ def set_addressee(office, names):
 
 def list_rounds(office):
     return db.fetch(list_letter_rounds, office.letter.id)
+
+
+def circulate(office, lines=LINES, **changes):
+    arguments = {"message": "Thoughts?", "deadline": office.staff.at + timedelta(days=3), **changes}
+    signers = read_signer_table(lines).signers
+    db.run(
+        sending.circulate_letter,
+        office.staff,
+        letter_id=office.letter.id,
+        signers=signers,
+        **circulation_arguments(**arguments),
+    )
+
+
+def revise(office, **changes):
+    office.edit("keep the fees", "cut the fees")
+    return office.send(note="The board asked for more.", **changes)
+
+
+def set_contact(office, email):
+    member = db.fetch(load_member, office.members["Acme, Inc."])
+    row = replace(MemberRow.from_view(member), contact_email=email, contact_name="Jane Smith")
+    db.run(edit_member, office.staff, member_id=member.id, row=row, expected_digest=member.digest)

@@ -10,14 +10,13 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.drafting.imports.reader import import_text
 from portal.jobs.models import Job
 from portal.members.invitations.contacts import invite_contacts
 from portal.members.people import service as people
 from portal.members.people.colleagues import CompanyPerson, get_person_entry_id
 from portal.members.people.replacement import SIGNER_REPLACED_JOB
 from portal.members.seats.service import grant_roles, list_person_seats
-from portal.sending.drafts import create_letter, save_signers
+from portal.sending.drafts import save_signers
 from portal.sending.signers import Signer
 from portal.signoffs import jobs
 from portal.signoffs.answers.service import submit_signoff
@@ -29,7 +28,7 @@ from tests.support.factories import configure
 from tests.support.members.invitations import accept_as_invitee
 from tests.support.queued_mail import read_secret
 from tests.support.scenario import CONSENTS
-from tests.support.scenarios.office import LETTER, restore_office
+from tests.support.scenarios.office import ACME, restore_office
 from tests.support.sessions import (
     client_with,
     ensure_authenticator,
@@ -38,7 +37,6 @@ from tests.support.sessions import (
     start_test_session,
 )
 
-ACME = "Acme, Inc."
 KANA = CompanyPerson("legal@acme.example", "Kana Mori")
 RIN = CompanyPerson("rin@acme.example", "Rin Oda")
 
@@ -80,10 +78,8 @@ class Replacement:
         return seats[0].granted if seats else None
 
     def send(self, person=KANA, company=ACME):
-        text, addressee = import_text(LETTER, markdown=True), {"names": {"en": "Ministry"}}
-        letter = db.run(create_letter, self.staff, addressee=addressee, imported=text)
         signer = Signer(company, person.name, person.email, member_id=self.office.members[company])
-        return replace(self.office, letter=letter).send([signer], appoint=())
+        return replace(self.office).start_letter().send([signer], appoint=())
 
     def sign(self, view):
         identity = {"member_id": self.member_id, "person_id": self.user.person_id, "person_name": KANA.name}

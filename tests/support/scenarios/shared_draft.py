@@ -6,13 +6,15 @@ from datetime import UTC, datetime
 
 from portal import db
 from portal.drafting import service as drafting
-from portal.drafting import working_copy
 from portal.drafting.discussion import proposal_queries
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
 from tests.support.app import client_of
-from tests.support.client import Page
+from tests.support.client import Page, hidden_fields
 from tests.support.drafting.word_editor import WordSimulator
+from tests.support.drafting.working_copy import load_working_copy, publish_working_copy
+from tests.support.html_checks import read_text_areas
+from tests.support.scenario import SignoffScenario
 from tests.support.signing import click
 
 
@@ -24,25 +26,20 @@ class SharedDraft:
         self.companies = [client_of(app, actor) for actor in scenario.signatories.values()]
 
     def start(self, *paragraphs):
-        actor, imported = (
+        staff, imported = (
             self.scenario.staff,
             import_text("\n\n".join(["# Fees", *paragraphs]), markdown=True),
         )
         letter = db.run(
-            create_imported_letter, actor, campaign_id=self.scenario.campaign_id, imported=imported
+            create_imported_letter, staff, campaign_id=self.scenario.campaign_id, imported=imported
         )
         self.id, self.path = letter.id, f"/drafts/{letter.id}"
-        versions = {"en": self._load_copy().version}
-        revision = db.run(working_copy.publish_revision, actor, letter_id=self.id, versions=versions, note="")
-        self.revision = db.fetch(drafting.load_revision, revision.id)
+        self.publish("", staff.at)
         return self
-
-    def _load_copy(self):
-        return db.read(working_copy.get_working_copy, self.scenario.staff, letter_id=self.id)["en"]
 
     @property
     def text(self):
-        return self._load_copy().text
+        return load_working_copy(self.scenario.staff, self.id)["en"].text
 
     def propose(self, replacements, *, company=0, paragraph=0, kind="reword"):
         """Propose a change, and return the start of its URLs."""
@@ -88,13 +85,21 @@ class SharedDraft:
     def list_proposals(self):
         return db.read(proposal_queries.list_proposals, self.scenario.staff, revision_id=self.revision.id)
 
-    def publish(self):
-        arguments = {"letter_id": self.id, "versions": {"en": self._load_copy().version}, "note": "Revised."}
-        actor = replace(self.scenario.staff, at=datetime.now(UTC))
-        revision = db.run(working_copy.publish_revision, actor, **arguments)
-        self.revision = db.fetch(drafting.load_revision, revision.id)
+    def publish(self, note="Revised.", at=None):
+        staff = replace(self.scenario.staff, at=at or datetime.now(UTC))
+        self.revision = db.fetch(drafting.load_revision, publish_working_copy(staff, self.id, note).id)
 
     def submit(self, page, label, field="text", old="", new=""):
         """Replace *old* in a field of the open *page*, and press *label*."""
         url, values = Page(page).read_button(label)
         return self.staff.post(url, data=values | {field: values.get(field, "").replace(old, new)})
+
+
+def get_form_fields(html: str) -> dict[str, str]:
+    """Return the page's hidden fields and text areas, by name."""
+    values = hidden_fields(html) | read_text_areas(html)
+    return {name: value for name, value in values.items() if name != "language"}
+
+
+def get_saved_texts(scenario: SignoffScenario) -> dict[str, str]:
+    return {code: draft.text for code, draft in load_working_copy(scenario.staff, scenario.letter_id).items()}

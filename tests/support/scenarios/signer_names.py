@@ -1,19 +1,16 @@
 """A letter that prints its signers, sent to Acme's contact, Jane Smith."""
 
 import json
-from dataclasses import replace
 from datetime import UTC, datetime
 
 from portal import db
 from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
 from portal.letters.preflight.service import check_round
-from portal.members.registry.service import edit_member, load_member
-from portal.members.registry.validation import MemberRow
+from portal.members.registry.service import load_member
 from tests.support.client import Page, require_status
 from tests.support.issuing import preview_record
-from tests.support.scenarios.office import LINES
-from tests.support.scenarios.status_page import ACME
-from tests.support.sending.link_visitor import JANE, LinkVisitor
+from tests.support.scenarios.office import ACME, JANE, LINES, set_contact
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sessions import client_for
 from tests.support.worker import run_jobs
 
@@ -25,9 +22,7 @@ class SignerNames:
 
     def __init__(self, app, office):
         self.app, self.office, self.member_id = app, office, office.members[ACME]
-        member = self.get_member()
-        row = replace(MemberRow.from_view(member), contact_email=JANE, contact_name="Jane Smith")
-        db.run(edit_member, office.staff, member_id=member.id, row=row, expected_digest=member.digest)
+        set_contact(office, JANE)
         self.round = office.send(letter_options=LetterOptions(signatories=SignatoryStyle.signers))
         self.name_path = f"/rounds/{self.round.id}/name"
 

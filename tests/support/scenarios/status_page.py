@@ -8,8 +8,6 @@ import lxml.html
 from tests.support.client import read_form
 from tests.support.sessions import client_for
 
-ACME, AOZORA = "Acme, Inc.", "株式会社青空"
-
 
 class Status:
     """A staff user's view of the table."""

@@ -3,13 +3,9 @@
 import lxml.html
 
 from portal import db
-from portal.sending import service as sending
-from portal.sending.signers import read_signer_table
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
-from tests.support.app import create_test_app
-from tests.support.arguments import circulation_arguments
 from tests.support.client import Page, read_form, require_status
-from tests.support.scenarios.office import LINES, restore_office
+from tests.support.scenarios.office import ACME, LINES, circulate
 from tests.support.sessions import client_for
 
 FOUR = f"{LINES}\nDelta GmbH, Dora Delta, dora@delta.example\nElm Books, Eli Elm, eli@elm.example"
@@ -18,23 +14,14 @@ FOUR = f"{LINES}\nDelta GmbH, Dora Delta, dora@delta.example\nElm Books, Eli Elm
 class Unticking:
     """The `Office`, and its staff user's client."""
 
-    def __init__(self, request):
-        request.getfixturevalue("sqlite_database")
-        self.app = create_test_app(request.getfixturevalue("tmp_path") / "data")
-        self.office = restore_office()
-        self.staff, self.letter_id = self.office.staff, self.office.letter.id
-        self.client = client_for(self.app, self.staff.person_id)
-        self.acme = self.office.members["Acme, Inc."]
+    def __init__(self, app, office):
+        self.app, self.office = app, office
+        self.staff, self.letter_id = office.staff, office.letter.id
+        self.client = client_for(app, self.staff.person_id)
+        self.acme = office.members[ACME]
 
     def circulate(self):
-        signers = read_signer_table(FOUR).signers
-        db.run(
-            sending.circulate_letter,
-            self.staff,
-            letter_id=self.letter_id,
-            signers=signers,
-            **circulation_arguments(),
-        )
+        circulate(self.office, FOUR, message="", deadline=None)
 
     def open_signers(self):
         """Return the form of Signers, and its companies' tick boxes by label."""

@@ -6,16 +6,12 @@ import pytest
 
 from portal import db
 from portal.campaigns.participation import list_participants
-from portal.core.actor import system_actor
-from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.identity.people.service import create_person
-from portal.members.seats.service import add_seat
 from portal.sending.review import build_review, check_review
 from portal.signoffs.models import Visibility
 from portal.signoffs.rounds.terms import RoundTerms
-from tests.support.actors import make_actor
 from tests.support.client import hidden_fields, require_status
+from tests.support.factories import add_user
 from tests.support.scenario import DEADLINE
 from tests.support.sessions import client_for
 
@@ -70,19 +66,4 @@ def open_vote(site, visibility="nothing", **options):
 
 
 def add_colleague(site: Site, *roles: Role):
-    person = db.run(
-        create_person,
-        system_actor(datetime.now(UTC)),
-        email=f"{new_id()}@example.example",
-        name="Clerk",
-        language="en",
-    )
-    member_id = site.scenario.member_ids[0]
-    db.run(
-        add_seat,
-        system_actor(datetime.now(UTC)),
-        person_id=person.id,
-        member_id=member_id,
-        roles=roles,
-    )
-    return make_actor(*roles, person_id=person.id, person_name="Clerk", member_id=member_id)
+    return add_user(*roles, member_id=site.scenario.member_ids[0], language="en")

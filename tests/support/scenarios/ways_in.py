@@ -9,22 +9,20 @@ import time_machine
 
 from portal import db
 from portal.core.actor import StepUpProof
-from portal.drafting.imports.reader import import_text
 from portal.identity.sso import discovery, providers
 from portal.identity.sso.providers import build_sso_config
 from portal.members.invitations.service import invite_person
-from portal.sending.drafts import create_letter
 from tests.support.client import read_authenticator
 from tests.support.factories import PASSWORD
 from tests.support.html_checks import ValidatingClient
 from tests.support.queued_mail import find_last
-from tests.support.scenarios.office import LETTER
-from tests.support.sending.link_visitor import JANE, LinkVisitor
+from tests.support.scenarios.office import ACME, JANE
+from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sessions import client_for, ensure_authenticator, next_code
 from tests.support.signing import SignerBrowser
 from tests.support.sso.mock_provider import CLIENT, SECRET, ProviderFaults, run_mock_provider
 
-ACME, _STAFF = "Acme, Inc.", "sam@ha.example"
+_STAFF = "sam@ha.example"
 RECORDED = "Your answer has been recorded."
 COMPANY_SIGN_IN, COMPANY_ACCEPT = "Sign in with your company account", "Accept with your Acme account"
 
@@ -125,8 +123,7 @@ class Company:
         self.works_path = f"/campaigns/{self.round.campaign_id}/works"
 
     def send_next_letter(self, lines):
-        text, addressee = import_text(LETTER, markdown=True), {"names": {"en": "Treasury"}}
-        self.office.letter = db.run(create_letter, self.staff, addressee=addressee, imported=text)
+        self.office.start_letter("Treasury", self.staff)
         self.send(lines=lines)
 
     def invite(self, address, role, name="Jane Smith"):

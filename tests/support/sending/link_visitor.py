@@ -1,23 +1,15 @@
 """A signer who follows a personal link through the stages of a letter."""
 
 import io
-from datetime import timedelta
 
 import pytest
 
-from portal import db
-from portal.drafting.imports.reader import import_text
-from portal.sending import service as sending
-from portal.sending.drafts import create_letter
-from portal.sending.signers import read_signer_table
-from tests.support.arguments import circulation_arguments
 from tests.support.html_checks import ValidatingClient
+from tests.support.issuing import preview_record
 from tests.support.queued_mail import find_last
-from tests.support.scenarios.office import LETTER, LINES
+from tests.support.scenarios.office import JANE, list_rounds
 from tests.support.sessions import restore_step_up
 from tests.support.signing import SignerBrowser
-
-JANE, YAMADA = "jane@acme.example", "yamada@aozora.example"
 
 
 class LinkVisitor(SignerBrowser):
@@ -39,8 +31,8 @@ class LinkVisitor(SignerBrowser):
     def start_session(self):
         return self.force(self.link, task="view").enter_code()
 
-    def sign(self):
-        return self.press("Approve and sign", title="Counsel").enter_code("Confirm and sign")
+    def sign(self, **fields):
+        return self.press("Approve and sign", **{"title": "Counsel"} | fields).enter_code("Confirm and sign")
 
     def upload(self):
         file = io.BytesIO(b"Title\nCloud Station\nPaper Moon"), "works.csv"
@@ -52,27 +44,31 @@ class LinkVisitor(SignerBrowser):
 @pytest.fixture
 def letter(app, office):
     """Return the `Office`, with a letter that collects works lists and with step-up checks enabled."""
-    imported = import_text(LETTER, markdown=True)
-    addressee = {"names": {"en": "Ministry"}}
-    office.letter = db.run(
-        create_letter, office.staff, addressee=addressee, imported=imported, collects_works=True
-    )
     restore_step_up(app)
-    return office
+    return office.start_letter(collects_works=True)
 
 
-def circulate(office, lines=LINES, **changes):
-    arguments = {"message": "Thoughts?", "deadline": office.staff.at + timedelta(days=3), **changes}
-    signers = read_signer_table(lines).signers
-    db.run(
-        sending.circulate_letter,
-        office.staff,
-        letter_id=office.letter.id,
-        signers=signers,
-        **circulation_arguments(**arguments),
+@pytest.fixture
+def visit(app):
+    """Return a function that opens the last link sent to an address, in English."""
+
+    def open_link(address=JANE):
+        visitor = LinkVisitor(app, address)
+        with visitor.client.session_transaction() as cookie:
+            cookie["language"] = "en"
+        return visitor.open(visitor.link)
+
+    restore_step_up(app)
+    return open_link
+
+
+def list_signatories(app, office):
+    record, _works = preview_record(
+        office.staff, list_rounds(office)[0].id, app.extensions["rensho-installation"]
     )
+    return record["signatories"]["named"]
 
 
-def revise(office, **changes):
-    office.edit("keep the fees", "cut the fees")
-    return office.send(note="The board asked for more.", **changes)
+def list_choices(visitor, name, state=""):
+    """Return the values of the inputs called *name*. *state* is an XPath filter such as ``[@checked]``."""
+    return visitor.html.xpath(f"//input[@name='{name}']{state}/@value")

@@ -1,5 +1,7 @@
 """A staff user who starts a letter."""
 
+import pytest
+
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.drafting import service as drafting
@@ -36,3 +38,8 @@ class LetterAuthor:
         letter = db.read(drafting.get_letter, self.staff, letter_id=self.response.location.split("/")[2])
         copy = db.read(working_copy.get_working_copy, self.staff, letter_id=letter.id)
         return db.read(campaigns.get_campaign, self.staff, letter.campaign_id).addressee, copy["en"].text
+
+
+@pytest.fixture
+def author(office_site):
+    return LetterAuthor(office_site)

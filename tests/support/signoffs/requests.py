@@ -43,10 +43,12 @@ def latest_token():
     return read_secret("signoffs/request")["path"].removeprefix("/sign/")
 
 
-def send_request(scenario, email=EMAIL, member=0, *, actor=None, use_case=requests.request_signature):
+def send_request(
+    scenario, email=EMAIL, member=0, *, name="Kana Mori", actor=None, use_case=requests.request_signature
+):
     """Send a request and return its token."""
     target = {"round_id": scenario.round.id, "member_id": scenario.member_ids[member]}
-    db.run(use_case, actor or scenario.staff, **target, name="Kana Mori", email=email)
+    db.run(use_case, actor or scenario.staff, **target, name=name, email=email)
     return latest_token()
 
 
@@ -101,9 +103,11 @@ def sign(vote, actor, **changes):
     return db.run(submit_signoff, actor, submitted=answer(vote, **changes))
 
 
-def request_signature(site, round_id, member, email=EMAIL):
+def request_signature(site, round_id, member, email=EMAIL, **details):
     target = {"round_id": round_id, "member_id": site.scenario.member_ids[member]}
-    return db.run(requests.request_signature, site.scenario.staff, **target, name="Aoki Ren", email=email)
+    return db.run(
+        requests.request_signature, site.scenario.staff, **target, name="Aoki Ren", email=email, **details
+    )
 
 
 def set_invited(site, n=0):

@@ -11,13 +11,13 @@ from portal.members.registry.service import (
     load_member,
 )
 from portal.members.registry.validation import member_row
-from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds import extension, progress
 from portal.signoffs.rounds.closing import close_due_rounds
 from portal.signoffs.voiding.service import void_approval
 from tests.support.factories import add_user
 from tests.support.scenario import AT, DEADLINE, DUE
 from tests.support.scenario import LATER as DUE_LATER
+from tests.support.signoffs.requests import send_request
 from tests.support.worker import run_jobs
 
 MAJORITY_OF_ANSWERS = {"kind": "share", "more_than": "1/2", "of": "answered", "by": "members"}
@@ -29,14 +29,7 @@ REASON = "The invitation went to a mistyped address."
 def send_for_signature(scenario, rule="2/3"):
     """Open a round at Standard assurance, and ask a person without an account to sign for member 2."""
     scenario.open(rule, deadline=scenario.staff.at + timedelta(days=14), requests=False)
-    db.run(
-        requests.request_signature,
-        scenario.staff,
-        round_id=scenario.round.id,
-        member_id=scenario.member_ids[2],
-        name="Outside Counsel",
-        email=OUTSIDER,
-    )
+    send_request(scenario, OUTSIDER, 2, name="Outside Counsel")
 
 
 def run_round_jobs(scenario):

@@ -11,8 +11,7 @@ from portal.core.permissions import Role
 from portal.identity.models import SignInSession
 from portal.identity.sessions import load_session
 from portal.identity.sso.errors import OidcError
-from portal.identity.sso.login import AuthorizationResponse, complete_sso_flow, start_sso_reauthentication
-from portal.members.invitations.answers import SsoRegistryAdapter
+from portal.identity.sso.login import start_sso_reauthentication
 from tests.support.actors import make_anonymous_actor
 from tests.support.sso.world import BROWSER, SsoWorld
 
@@ -40,15 +39,7 @@ def start_reauthentication(world: SsoWorld, actor, provider: str = "") -> str:
 
 
 def finish_reauthentication(world: SsoWorld, actor, token: str, response):
-    return complete_sso_flow(
-        actor,
-        provider_id=world.provider,
-        response=AuthorizationResponse(**response),
-        browser=BROWSER,
-        setup=world.setup,
-        registry=SsoRegistryAdapter(),
-        token=token,
-    )
+    return world.back(response, actor=actor, token=token)
 
 
 def reauthenticate(world: SsoWorld, actor, token: str):

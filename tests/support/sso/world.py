@@ -162,6 +162,7 @@ class SsoWorld:
         provider: str = "",
         browser: str = BROWSER,
         actor: Actor | None = None,
+        **more: Any,
     ):
         """Complete the flow with the callback parameters in *response*."""
         return complete_sso_flow(
@@ -171,6 +172,7 @@ class SsoWorld:
             browser=browser,
             setup=self.setup,
             registry=SsoRegistryAdapter(),
+            **more,
         )
 
     def sign_in(self, **more: Any):

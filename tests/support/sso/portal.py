@@ -1,4 +1,4 @@
-"""Run npm's certified oidc-provider on loopback, and a portal that uses it."""
+"""A portal with the mock identity provider or npm's certified oidc-provider, and the steps of signing in."""
 
 import shutil
 import subprocess
@@ -9,12 +9,18 @@ import pytest
 from werkzeug.serving import make_server
 
 from portal.config.settings import ROOT
+from portal.core.permissions import Role
+from portal.identity.models import Person
+from portal.identity.people.passwords import hash_password
 from portal.identity.sso import discovery
 from portal.identity.sso.providers import build_sso_config
 from tests.support.app import create_test_app
+from tests.support.factories import PASSWORD, give_seat, make_account
 from tests.support.loopback import serving
 from tests.support.programs import NPM
+from tests.support.rows import update
 from tests.support.servers import free_port
+from tests.support.sessions import AccountBrowser, encode_cookie, start_test_session
 from tests.support.sso.mock_provider import run_mock_provider
 from tests.support.sso.world import SsoWorld, count_sign_in_rows
 
@@ -23,21 +29,53 @@ _FOLDER = ROOT / "tests" / "identity" / "sso"
 
 
 @pytest.fixture
-def certified_portal(sqlite_database, sso_config, tmp_path) -> Iterator[SsoWorld]:
+def sso_portal(database, mock_provider, tmp_path) -> SsoWorld:
+    return open_sso_portal(tmp_path, mock_provider)
+
+
+def signed_in(world: SsoWorld, person_id: str, seat: str | None = None) -> AccountBrowser:
+    """Return a browser with a two-factor session for the user, who can step up with `PASSWORD`."""
+    update(Person, Person.id == person_id, password_hash=hash_password(PASSWORD))
+    browser, token = AccountBrowser(world.app), start_test_session(person_id, seat).token
+    browser.client.set_cookie("rensho", encode_cookie(world.app, token, language="en"))
+    return browser
+
+
+def administrator(world: SsoWorld) -> AccountBrowser:
+    """Create an administrator and return a browser in which she is signed in."""
+    person = make_account("sakura@association.example", "Sakura", None)
+    return signed_in(world, person.id, give_seat(person, None, Role.administrator, Role.case_manager).id)
+
+
+def finish_flow(world: SsoWorld, browser: AccountBrowser, address: str) -> tuple[int, str, str]:
+    """Authorize at the provider, open the callback URL, and return the status, location and body."""
+    reply = browser.client.get(
+        f"/oidc/{world.provider}/callback", query_string=world.server.authorize(address)
+    )
+    return reply.status_code, reply.headers.get("Location", ""), reply.get_data(as_text=True)
+
+
+def open_sso_portal(folder, provider, url="http://localhost:8000") -> SsoWorld:
+    app = create_test_app(folder, base_url=url, step_up=True)
+    world = SsoWorld(provider, build_sso_config(app.extensions["rensho-settings"])).fill()
+    world.app, world.url = app, url
+    return world
+
+
+@pytest.fixture
+def certified_portal(sqlite_database, tmp_path) -> Iterator[SsoWorld]:
     """The portal, with Mizuki's provider running in a separate process on loopback."""
     portal_port, provider_port = free_port(), free_port()
     issuer = f"http://localhost:{provider_port}"
     with run_mock_provider() as unused:
-        app = create_test_app(tmp_path / "portal", base_url=f"http://localhost:{portal_port}", step_up=True)
-        world = SsoWorld(unused, build_sso_config(app.extensions["rensho-settings"])).fill()
-    world.app, world.url = app, f"http://localhost:{portal_port}"  # type: ignore[attr-defined]
+        world = open_sso_portal(tmp_path / "portal", unused, f"http://localhost:{portal_port}")
     world.update("DELETE FROM oidc_identity")
     world.provider = world.add_provider(world.member, issuer, client_id=CLIENT, secret=SECRET)
     world.update("UPDATE oidc_provider SET disabled_at = created_at WHERE id <> :id", id=world.provider)
     world.before = count_sign_in_rows()
     discovery._cache.clear()
     redirect = world.setup.redirect_uri(world.provider)
-    server = make_server("localhost", portal_port, app, threaded=True)
+    server = make_server("localhost", portal_port, world.app, threaded=True)
     with serving(server), run_certified_provider(provider_port, redirect):
         yield world
 
