@@ -2,7 +2,7 @@
 
 import pickle
 import random
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
@@ -19,24 +19,29 @@ from portal.core.assurance import Assurance
 from portal.correspondence.escalation.press import suggest_press_text
 from portal.drafting.imports.reader import import_text
 from portal.letters import service as letters
-from portal.letters.installation import Installation
 from portal.letters.press_text import save_press_text
-from portal.members.dto import SeatView
 from portal.members.invitations.signers import Invitee
-from portal.members.seats.service import load_seat
 from portal.rehearsal import scenario
 from portal.sending import service as sending
 from portal.sending.drafts import create_letter
 from portal.sending.signers import Signer
 from portal.signoffs import service as signoffs
-from portal.signoffs.countersigning.service import countersign_letter
+from portal.signoffs.dto import RoundView
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.links import create_link
 from portal.signoffs.requests.models import SignatureRequest
-from portal.signoffs.rounds.closing import close_round
 from portal.works.claims.open_count import refresh_claim_counts
 from tests.bench.query_counter import QueryCounts, commit_unrelated_write, count_queries
-from tests.faults.coalition import Coalition, SeatedUser, acting, build_coalition, open_portal
+from tests.faults.clients import cookie_for
+from tests.faults.coalition import (
+    SECRET_KEY,
+    Coalition,
+    SeatedUser,
+    acting,
+    build_coalition,
+    close_and_countersign,
+    open_new_portal,
+)
 from tests.support.arguments import sending_arguments
 from tests.support.scenarios.office import LETTER
 from tests.support.sessions import client_for
@@ -98,7 +103,7 @@ SMALL, LARGEST, TRIAL = Size(36, 2_000), Size(2_000, 1_000_000), Size(4, 40)
 
 def settings(folder: Path, size: Size) -> dict[str, str]:
     """Return the environment variables of the installation of this size in *folder*."""
-    return {"RENSHO_DATA": str(folder / f"association-{size.members}"), "RENSHO_SECRET_KEY": "x" * 40}
+    return {"RENSHO_DATA": str(folder / f"association-{size.members}"), "RENSHO_SECRET_KEY": SECRET_KEY}
 
 
 @dataclass(frozen=True)
@@ -115,31 +120,25 @@ def open_installation(folder: Path, size: Size) -> Iterator[tuple[Flask, Associa
     """Open the installation, creating it if necessary. The largest takes minutes to create."""
     cache_file = Path(settings(folder, size)["RENSHO_DATA"], "association.pickle")
     cache_file.parent.mkdir(exist_ok=True)
-    with open_portal(settings(folder, size)) as app:
-        db.run_migrations(db.get_database())
+    with open_new_portal(cache_file.parent) as app:
         if not cache_file.exists():
-            cache_file.write_bytes(
-                pickle.dumps(_build_association(app.extensions["rensho-installation"], size))
-            )
+            cache_file.write_bytes(pickle.dumps(_build_association(app, size)))
         refresh_claim_counts(system_actor(datetime.now(UTC)))  # As the worker does within 30 seconds.
         yield app, pickle.loads(cache_file.read_bytes())
 
 
-def _build_association(installation: Installation, size: Size) -> Association:
+def _build_association(app: Flask, size: Size) -> Association:
     """Create an association with two letters. Half have signed the one with works, and all the other."""
-    coalition = build_coalition(
-        installation, companies=size.members, works=size.listed, assurance=Assurance.standard
-    )
-    seats = [db.fetch(load_seat, user.seat_id) for user in coalition.signatories]
-    link = _request_signatures(coalition, seats)
+    coalition = build_coalition(app, companies=size.members, works=size.listed, assurance=Assurance.standard)
+    link = _request_signatures(coalition)
     for signatory in coalition.signatories[: size.members // 2]:
         scenario.approve_round(acting(signatory), coalition.vote)
-    return Association(coalition, link, _publish_letter(installation, coalition, seats))
+    return Association(coalition, link, publish_letter(app, coalition))
 
 
-def _request_signatures(coalition: Coalition, seats: Sequence[SeatView]) -> str:
+def _request_signatures(coalition: Coalition) -> str:
     """Ask every member to sign. Return the link of a large member's signer, who has no account."""
-    invitees = [Invitee(seat.member_id, "Signatory", seat.email, "en", "") for seat in seats]
+    invitees = [Invitee(user.member_id, "Signatory", user.email, "en", "") for user in coalition.signatories]
     invitees[-2] = replace(invitees[-2], email=_LINK_SIGNER)
     staff = acting(coalition.staff)
     db.run(requests.request_signatures, staff, round_id=coalition.vote, invitees=invitees)
@@ -149,25 +148,28 @@ def _request_signatures(coalition: Coalition, seats: Sequence[SeatView]) -> str:
     )
 
 
-def _publish_letter(installation: Installation, coalition: Coalition, seats: Sequence[SeatView]) -> str:
-    """Have every member sign a letter without works, and publish it with a press statement. Return its path."""
+def send_letter(coalition: Coalition, signers: list[Signer]) -> RoundView:
+    """Send a short letter without works for signature."""
     staff, imported = acting(coalition.staff), import_text(LETTER, markdown=True)
     letter = db.run(create_letter, staff, addressee={"names": {"en": "Ministry"}}, imported=imported)
-    round_ = db.run(
-        sending.send_for_signature,
-        staff,
-        letter_id=letter.id,
-        signers=[Signer("", "Signatory", seat.email, member_id=seat.member_id) for seat in seats],
-        **sending_arguments(rule="unanimity", deadline=staff.at + timedelta(days=7)),
-    )
+    terms = sending_arguments(rule="unanimity", deadline=staff.at + timedelta(days=7))
+    return db.run(sending.send_for_signature, staff, letter_id=letter.id, signers=signers, **terms)
+
+
+def publish_letter(app: Flask, coalition: Coalition) -> str:
+    """Have every member sign a letter, and publish it with a press statement. Return its path."""
+    signers = [
+        Signer("", "Signatory", user.email, member_id=user.member_id) for user in coalition.signatories
+    ]
+    round_ = send_letter(coalition, signers)
     for signatory in coalition.signatories:
         actor = acting(signatory)
-        db.run(answer_invitation, actor, campaign_id=letter.campaign_id, member_id=actor.member_id, join=True)
+        db.run(answer_invitation, actor, campaign_id=round_.campaign_id, member_id=actor.member_id, join=True)
         scenario.approve_round(actor, round_.id)
-    db.run(close_round, acting(coalition.staff), round_id=round_.id)
-    digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-    db.run(countersign_letter, acting(coalition.officer), round_id=round_.id, **digests)
-    issue = scenario.seal_letter(acting(coalition.staff), letter.id, installation)
+    close_and_countersign(round_, acting(coalition.staff), acting(coalition.officer))
+    issue = scenario.seal_letter(
+        acting(coalition.staff), round_.letter_id, app.extensions["rensho-installation"]
+    )
     db.run(letters.publish_issue, acting(coalition.staff), issue_id=issue.id, confirmed=True)
     page = db.fetch(letters.get_public_letter, issue.reference)
     statement = replace(db.fetch(suggest_press_text, page, False), is_public=True)
@@ -186,6 +188,12 @@ def list_pages(association: Association) -> dict[str, tuple[str, SeatedUser | No
     }
     users = {"anonymous": None, "staff": coalition.staff, "member": coalition.signatories[-1]}
     return {name: (path.format_map(values), users[user]) for name, (path, user) in PAGES.items()}
+
+
+def list_visits(app: Flask, association: Association) -> dict[str, tuple[str, str]]:
+    """Return the path and the Cookie header of each of `PAGES`."""
+    pages = list_pages(association).items()
+    return {name: (path, f"rensho={cookie_for(app, user)}" if user else "") for name, (path, user) in pages}
 
 
 def count_page_queries(app: Flask, association: Association) -> dict[str, QueryCounts]:

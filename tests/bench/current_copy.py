@@ -4,10 +4,9 @@ from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 
-from portal import db
 from portal.letters import service as letters
 from tests.bench.measurement import Attempts, Row, time_call, time_interleaved
-from tests.faults.coalition import open_portal
+from tests.faults.coalition import open_new_portal
 from tests.support.letters.issued import issue_open_vote
 from tests.support.scenario import build_scenario, start_of_minute
 from tests.support.signoffs.requests import open_vote
@@ -16,8 +15,7 @@ from tests.support.signoffs.requests import open_vote
 def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     """Publish a letter with two members and many supporters, then withdraw one member."""
     count = 3 if trial else 2_000
-    with open_portal({"RENSHO_DATA": str(folder), "RENSHO_SECRET_KEY": "x" * 40}) as app:
-        db.run_migrations(db.get_database())
+    with open_new_portal(folder) as app:
         scenario = build_scenario(3, officers=1, at=start_of_minute())
         scenario.submissions.clear()
         open_vote(scenario)

@@ -21,7 +21,6 @@ from portal.signoffs.requests.service import request_signature
 from tests.bench.issuer import Issuer, open_issuer
 from tests.bench.measurement import Attempts, Goal, Row, time_call
 from tests.bench.release import compile_sources
-from tests.faults.coalition import acting
 from tests.support.scenarios.link_signer import Signer
 from tests.support.signoffs.requests import EMAIL
 
@@ -76,12 +75,11 @@ def _time_letter(issuer: Issuer, path: Path) -> dict[str, float]:
 def _weigh_pictures(issuer: Issuer, path: Path) -> float:
     """Return the kilobytes of all images on the page that a personal link opens."""
     round_ = issuer.open_round(_upload(issuer, path))
-    member_id = acting(issuer.coalition.signatories[0]).member_id
     db.run(
         request_signature,
         issuer.staff,
         round_id=round_.id,
-        member_id=member_id,
+        member_id=issuer.coalition.signatories[0].member_id,
         name="Aoki Ren",
         email=EMAIL,
         language="en",

@@ -21,8 +21,6 @@ from flask import Flask
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.assurance import Assurance
-from portal.members.dto import SeatView
-from portal.members.seats.service import load_seat
 from portal.notifications import mailer
 from portal.notifications.models import Message
 from portal.signoffs import service as signoffs
@@ -31,17 +29,12 @@ from portal.works.claims.open_count import refresh_claim_counts
 from tests.bench import association, link_load
 from tests.bench.measurement import time_call
 from tests.bench.query_counter import commit_unrelated_write, count_queries
-from tests.faults.coalition import Coalition, acting, build_coalition, open_portal
+from tests.faults.coalition import Coalition, acting, build_coalition, open_new_portal
 from tests.support.client import hidden_fields
+from tests.support.scenarios.link_signer import read_defaults
 from tests.support.sessions import client_for
 
 Measurements = Iterator[dict[str, float]]
-
-
-def _build_coalition(app: Flask, companies: int) -> tuple[Coalition, list[SeatView]]:
-    installation = app.extensions["rensho-installation"]
-    coalition = build_coalition(installation, companies=companies, assurance=Assurance.standard)
-    return coalition, [db.fetch(load_seat, user.seat_id) for user in coalition.signatories]
 
 
 def _load_page(app: Flask, coalition: Coalition, path: str) -> Measurements:
@@ -63,14 +56,14 @@ def _load_page(app: Flask, coalition: Coalition, path: str) -> Measurements:
 
 def _load_letter_list(app: Flask, companies: int, issued: int) -> Measurements:
     """Load Letters with nothing but issued letters, which every member has signed."""
-    coalition, seats = _build_coalition(app, companies)
+    coalition = build_coalition(app, companies=companies, assurance=Assurance.standard)
     # The open letter would be on the first page of a short list, but not of a long one.
     staff = acting(coalition.staff)
     letter_id = db.fetch(signoffs.get_round_unchecked, coalition.vote).letter_id
     db.run(cancel_round, staff, round_id=coalition.vote, reason="Not needed.")
     db.run(abandon_letter, staff, letter_id=letter_id)
     for _ in range(issued):
-        association._publish_letter(app.extensions["rensho-installation"], coalition, seats)
+        association.publish_letter(app, coalition)
     page = client_for(app, staff.person_id, coalition.staff.seat_id).get("/").text
     assert len(lxml.html.fromstring(page).findall(".//ul[@class='letters']/li")) == issued
     return _load_page(app, coalition, "/")
@@ -89,7 +82,7 @@ def _sign_by_link(app: Flask, companies: int) -> Measurements:
         client, address = app.test_client(), link_load._get_address(number)
         client.environ_base["REMOTE_ADDR"] = f"192.0.2.{number + 1}"
         link = re.search(r"/sign/[\w-]+", str(_read_secret("signoffs/request", address)))[0]
-        answer = link_load.read_defaults(client.get(link).text)
+        answer = read_defaults(client.get(link).text)
         answer |= {"title": "Counsel", "task": "", "naming": "public"}
         fields = hidden_fields(client.post(link, data=answer).text)
         fields["email_code"] = _read_secret("signoffs/code", address)["code"]
@@ -98,7 +91,7 @@ def _sign_by_link(app: Flask, companies: int) -> Measurements:
             in client.post(f"{link}/code", data=fields, follow_redirects=True).text
         )
 
-    coalition, _ = _build_coalition(app, 3)
+    coalition = build_coalition(app, companies=3, assurance=Assurance.standard)
     link_load._send_letter(coalition, companies)
     for number in range(companies):
         yield {"s": time_call(partial(sign, number))}
@@ -109,8 +102,7 @@ ACTIONS = {"list": _load_letter_list, "sign": _sign_by_link}
 
 def main(action: str, folder: str, *numbers: str) -> None:
     Path(folder).mkdir(exist_ok=True)
-    with open_portal({"RENSHO_DATA": folder, "RENSHO_SECRET_KEY": "x" * 40}) as app:
-        db.run_migrations(db.get_database())
+    with open_new_portal(folder) as app:
         measurements = ACTIONS[action](app, *map(int, numbers))
         next(measurements)  # Load the templates and fonts.
         gc.collect()

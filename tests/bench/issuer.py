@@ -18,11 +18,9 @@ from portal.letters.dto import IssueView
 from portal.letters.installation import Installation
 from portal.rehearsal import scenario
 from portal.sending.drafts import create_letter
-from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.dto import RoundView
 from portal.signoffs.rounds import opening
-from portal.signoffs.rounds.closing import close_round
-from tests.faults.coalition import Coalition, acting, build_coalition, open_portal
+from tests.faults.coalition import Coalition, acting, build_coalition, close_and_countersign, open_new_portal
 
 
 @dataclass(frozen=True)
@@ -51,13 +49,7 @@ class Issuer:
         staff, campaign_id = self.staff, letter.campaign_id
         for signer in map(acting, self.coalition.signatories):
             db.run(invite_members, staff, campaign_id=campaign_id, member_ids=[signer.member_id])
-            db.run(
-                answer_invitation,
-                signer,
-                campaign_id=campaign_id,
-                member_id=signer.member_id,
-                join=True,
-            )
+            db.run(answer_invitation, signer, campaign_id=campaign_id, member_id=signer.member_id, join=True)
         scenario.publish_working_copy(staff, letter.id, "Final.")
         deadline = staff.at + timedelta(days=7)
         return db.run(opening.open_round, self.staff, letter_id=letter.id, rule="2/3", deadline=deadline)
@@ -67,9 +59,7 @@ class Issuer:
         round_ = self.open_round(letter)
         for signer in self.coalition.signatories:
             scenario.approve_round(acting(signer), round_.id)
-        db.run(close_round, self.staff, round_id=round_.id)
-        digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-        db.run(countersign_letter, acting(self.coalition.officer), round_id=round_.id, **digests)
+        close_and_countersign(round_, self.staff, acting(self.coalition.officer))
 
     def issue(self, letter: LetterView) -> IssueView:
         return scenario.seal_letter(self.staff, letter.id, self.installation)
@@ -78,9 +68,9 @@ class Issuer:
 @contextmanager
 def open_issuer(folder: Path) -> Iterator[Issuer]:
     """Create an installation with three members in *folder*."""
-    with open_portal({"RENSHO_DATA": str(folder), "RENSHO_SECRET_KEY": "x" * 40}) as app:
-        db.run_migrations(db.get_database())
-        installation = app.extensions["rensho-installation"]
+    with open_new_portal(folder) as app:
         yield Issuer(
-            app, installation, build_coalition(installation, companies=3, assurance=Assurance.standard)
+            app,
+            app.extensions["rensho-installation"],
+            build_coalition(app, companies=3, assurance=Assurance.standard),
         )

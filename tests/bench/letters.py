@@ -5,8 +5,6 @@ import io
 import json
 import re
 import shutil
-import subprocess
-import sys
 from collections import Counter
 from collections.abc import Iterator
 from operator import call
@@ -30,7 +28,7 @@ from portal.lib.pdf.pagination import PageBreak, TextBlock
 from portal.lib.pdf.text.font_files import FONTS_DIR
 from tests.bench import letters_subprocess
 from tests.bench.measurement import Attempts, Goal, Row, time_interleaved
-from tests.bench.release import MAX_RATIO, RELEASE_LAYOUT
+from tests.bench.release import MAX_RATIO, RELEASE_LAYOUT, run_python
 from tests.letters.specimens import make_specimen_members
 from tests.support.pdf.examples import make_projection, make_schedule_csv
 
@@ -85,8 +83,7 @@ def _measure_long_letter(folder: Path, *, trial: bool) -> Row:
 
 def _run_in_subprocess(engine: str, *letters: Path) -> float:
     """Render *letters* in a new process, and return the last one's seconds."""
-    command = [sys.executable, "-m", letters_subprocess.__name__, engine, *letters]
-    return float(subprocess.check_output(command, cwd=ROOT))
+    return float(run_python(ROOT, "-m", letters_subprocess.__name__, engine, *letters))
 
 
 def _page_streams(letter: Path) -> list[bytes]:

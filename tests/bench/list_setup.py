@@ -29,7 +29,7 @@ def _main(folder: Path, published: Path | None = None) -> None:
     with open_portal(os.environ) as app:
         db.run_migrations(db.get_database())
         installation = app.extensions["rensho-installation"]
-        coalition = build_coalition(installation, companies=len(files))
+        coalition = build_coalition(app, companies=len(files))
         with db.get_database().read.connect() as connection:
             campaign_id = connection.scalar(sa.text("SELECT id FROM campaign"))
         for member_id, submission in db.fetch(get_latest_submissions, campaign_id).items():

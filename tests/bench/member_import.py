@@ -1,16 +1,13 @@
 """Benchmark importing 2,000 companies with three people each, through the pages."""
 
 import json
-import os
-import subprocess
-import sys
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
 from portal.config.settings import ROOT
 from tests.bench.measurement import Attempts, Goal, Row, Unmeasured
-from tests.bench.release import MAX_RATIO, MISSING, RELEASE, unpack_release
+from tests.bench.release import MAX_RATIO, MISSING, RELEASE, run_python, unpack_release
 
 SCRIPT = "tests/bench/member_import_worker.py"
 
@@ -36,6 +33,4 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row | Unmeasured]:
 def run_import(folder: Path, interface: str, source: Path, count: int) -> dict[str, float]:
     """Import through the ``pages`` or the ``api`` with the code in *source*, and return the measurements."""
     with tempfile.TemporaryDirectory(dir=folder) as data:
-        command = [sys.executable, "-P", SCRIPT, interface, data, str(count)]
-        environment = os.environ | {"PYTHONPATH": str(source)}
-        return json.loads(subprocess.check_output(command, cwd=source, env=environment))
+        return json.loads(run_python(source, SCRIPT, interface, data, count))

@@ -24,7 +24,7 @@ from portal.api.auth.tokens import create_token
 from portal.api.rest.scopes import Scope
 from portal.core.assurance import Assurance
 from portal.members.people.colleagues import list_colleagues
-from tests.faults.coalition import SeatedUser, acting, build_coalition, open_portal
+from tests.faults.coalition import SeatedUser, acting, build_coalition, open_new_portal
 from tests.support.client import require_status, submit
 from tests.support.sessions import client_for
 
@@ -97,11 +97,8 @@ def _measure_api(app: Flask, staff: SeatedUser, count: int) -> dict[str, float]:
 
 def main(interface: str, folder: str, count: str) -> None:
     measure = {"pages": _measure_pages, "api": _measure_api}[interface]
-    with open_portal({"RENSHO_DATA": folder, "RENSHO_SECRET_KEY": "x" * 40}) as app:
-        db.run_migrations(db.get_database())
-        staff = build_coalition(
-            app.extensions["rensho-installation"], companies=3, assurance=Assurance.standard
-        ).staff
+    with open_new_portal(folder) as app:
+        staff = build_coalition(app, companies=3, assurance=Assurance.standard).staff
         measure(app, staff, 1)  # Load the modules and templates.
         gc.freeze()  # As wsgi.py does.
         print(json.dumps(measure(app, staff, int(count))))

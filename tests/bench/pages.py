@@ -20,29 +20,26 @@ from tests.bench.association import (
     TRIAL,
     Size,
     count_page_queries,
-    list_pages,
+    list_visits,
     open_installation,
     settings,
 )
 from tests.bench.measurement import Attempts, Result
 from tests.bench.query_counter import commit_unrelated_write
 from tests.bench.table import format_line
-from tests.faults.clients import cookie_for
 
 PAGES_HEAD = "| Page | Statements | 36 members | 2,000 members |\n|---|---:|---:|---:|"
 
 
 @contextmanager
-def served(
-    app: str, environment: Mapping[str, str], source: Path = ROOT
-) -> Iterator[http.client.HTTPConnection]:
-    """Yield a connection to one gunicorn process that serves *app* with the portal's worker settings."""
+def served(environment: Mapping[str, str], source: Path = ROOT) -> Iterator[http.client.HTTPConnection]:
+    """Yield a connection to one gunicorn process that serves the portal with its worker settings."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
         # Otherwise a short response waits 40 ms for a delayed ACK.
         listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         args = f"--bind fd://{listener.fileno()} -k gthread --threads 4 --keep-alive 600 --no-control-socket"
         server = subprocess.Popen(
-            [sys.executable, "-m", "gunicorn", "--log-level", "warning", *args.split(), app],
+            [sys.executable, "-m", "gunicorn", "--log-level", "warning", *args.split(), "wsgi:app"],
             cwd=source,
             env={**os.environ, **environment, "PYTHONPATH": str(source)},
             pass_fds=[listener.fileno()],
@@ -88,15 +85,10 @@ class Installation:
 
 def _open(stack: ExitStack, folder: Path, size: Size) -> Installation:
     with open_installation(folder, size) as (app, association):
-        connection, database = (
-            stack.enter_context(served("wsgi:app", settings(folder, size))),
-            db.get_database(),
-        )
+        connection = stack.enter_context(served(settings(folder, size)))
+        database = db.get_database()
         stack.callback(database.dispose)
-        pages = {
-            name: Page(connection, path, f"rensho={cookie_for(app, user)}" if user else "")
-            for name, (path, user) in list_pages(association).items()
-        }
+        pages = {name: Page(connection, *visit) for name, visit in list_visits(app, association).items()}
         counts = count_page_queries(app, association)
         return Installation(database, pages, {name: count.statements for name, count in counts.items()})
 

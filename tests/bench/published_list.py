@@ -1,9 +1,7 @@
 """Benchmark importing 100,000 works, and checking them against a list of books and a list of videos."""
 
-import os
 import random
 import sqlite3
-import subprocess
 import sys
 from collections.abc import Iterable, Iterator
 from contextlib import closing
@@ -16,7 +14,8 @@ from stdnum import ean
 from portal.config.settings import ROOT
 from tests.bench.measurement import Attempts, Goal, Row, Unmeasured
 from tests.bench.rehearsal import LAUNCHER, SYLLABLES
-from tests.bench.release import MAX_RATIO, MISSING, RELEASE, compile_sources, unpack_release
+from tests.bench.release import MAX_RATIO, MISSING, RELEASE, compile_sources, run_python, unpack_release
+from tests.faults.coalition import SECRET_KEY
 
 MEMBERS = 10
 SETUP = "tests/bench/list_setup.py"
@@ -39,8 +38,7 @@ class _Portal:
 
     def set_up(self, *paths: Path) -> tuple[str, float]:
         """Run `list_setup`, and return the campaign's ID and the seconds that the import took."""
-        # Without -P, the modules beside the script could shadow others.
-        campaign_id, seconds = self._run_python("-P", SETUP, *paths)
+        campaign_id, seconds = self._run_python(SETUP, *paths)
         return campaign_id, float(seconds)
 
     def measure(self, *arguments: str | Path) -> tuple[float, float]:
@@ -58,9 +56,9 @@ class _Portal:
             return dict(connection.execute("SELECT key IS NULL, count(*) FROM works_check_match GROUP BY 1"))
 
     def _run_python(self, *arguments: str | Path) -> list[str]:
-        settings = {"RENSHO_DATA": self.data, "RENSHO_SECRET_KEY": "x" * 40, "PYTHONPATH": self.source}
-        command = [sys.executable, *arguments]
-        return subprocess.check_output(command, cwd=self.source, env=os.environ | settings, text=True).split()
+        return run_python(
+            self.source, *arguments, RENSHO_DATA=self.data, RENSHO_SECRET_KEY=SECRET_KEY
+        ).split()
 
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Row | Unmeasured]:

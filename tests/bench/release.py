@@ -3,6 +3,7 @@
 Python names change between releases, so each side runs its own copy of a benchmark's script.
 """
 
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -29,6 +30,14 @@ def unpack_release(folder: Path) -> Path | None:
     subprocess.run([sys.executable, *compile_catalogues.split()], cwd=source, check=True)
     compile_sources(source)
     return source
+
+
+def run_python(source: Path, *arguments: object, **settings: str | Path) -> str:
+    """Run Python on the code in *source* with these environment variables, and return its output."""
+    # Without -P, the modules beside a script could shadow others.
+    command = [sys.executable, "-P", *map(str, arguments)]
+    environment = os.environ | settings | {"PYTHONPATH": source}
+    return subprocess.check_output(command, cwd=source, env=environment, text=True)
 
 
 def compile_sources(source: Path) -> None:

@@ -1,10 +1,7 @@
 """Benchmark Status, the public page and the first Review against the previous release, on its data."""
 
 import json
-import os
 import shutil
-import subprocess
-import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import ExitStack
@@ -17,7 +14,7 @@ from portal.config.settings import ROOT
 from tests.bench.association import SMALL, TRIAL, Size, settings
 from tests.bench.measurement import Attempts, Goal, Row, Unmeasured
 from tests.bench.pages import Page, served, time_loads
-from tests.bench.release import MAX_RATIO, MISSING, RELEASE, compile_sources, unpack_release
+from tests.bench.release import MAX_RATIO, MISSING, RELEASE, compile_sources, run_python, unpack_release
 
 LARGE = Size(2_000, 20_000)
 """Enough works for every member to have one. A million would take a quarter of an hour to submit."""
@@ -56,16 +53,13 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row | Unmeasured]:
 def _prepare_sides(folder: Path, released: Path, size: Size) -> list[_Side]:
     """Have the release build an association in *folder*. Return the checkout's side and the release's."""
     folder.mkdir(exist_ok=True)
-    # Without -P, the modules beside the script could shadow others.
-    command = [sys.executable, "-P", _SETUP, folder, str(size.members), str(size.works)]
-    output = subprocess.check_output(command, cwd=released, env=os.environ | {"PYTHONPATH": str(released)})
+    output = run_python(released, _SETUP, folder, size.members, size.works)
     sides = []
     for source in (ROOT, released):
         environment = settings(Path(tempfile.mkdtemp(dir=released.parent)), size)
         shutil.copytree(settings(folder, size)["RENSHO_DATA"], environment["RENSHO_DATA"])
         sides.append(_Side(source, environment, json.loads(output)))
-    upgrade = [sys.executable, "-m", "portal", "init"]
-    subprocess.check_output(upgrade, cwd=ROOT, env=os.environ | sides[0].environment)
+    run_python(ROOT, "-m", "portal", "init", **sides[0].environment)
     return sides
 
 
@@ -78,7 +72,7 @@ def _compare(
         for side in sides:
             database = db.Database(from_environment(side.environment).database_url)
             stack.callback(database.dispose)
-            connection = stack.enter_context(served("wsgi:app", side.environment, side.source))
+            connection = stack.enter_context(served(side.environment, side.source))
             pages.append((database, Page(connection, *side.visits[name])))
         ours, theirs = time_loads(pages, times, 1)
     yield Row(goal, ours, limit, RELEASE, theirs)
@@ -88,6 +82,6 @@ def _compare(
 
 
 def _time_first_review(side: _Side) -> float:
-    with served("wsgi:app", side.environment, side.source) as connection:
+    with served(side.environment, side.source) as connection:
         Page(connection, "/sign-in").seconds()  # Wait until the server has started.
         return Page(connection, *side.visits["review"]).seconds()

@@ -4,10 +4,9 @@ import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.bench.association import SMALL, TRIAL, list_pages, open_installation, settings
+from tests.bench.association import SMALL, TRIAL, list_visits, open_installation, settings
 from tests.bench.measurement import Attempts, Goal, Row
 from tests.bench.pages import Page, served
-from tests.faults.clients import cookie_for
 
 _PAGES = ("signing page by link", "status", "staff home")
 
@@ -17,13 +16,12 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     size, times = (TRIAL, 1) if trial else (SMALL, 5)
     environment = settings(folder, size)
     with open_installation(folder, size) as (app, association):
-        pages = map(list_pages(association).get, _PAGES)
-        visits = [(path, f"rensho={cookie_for(app, user)}" if user else "") for path, user in pages]
+        visits = list_visits(app, association)
 
     def time_first_pages() -> float:
-        with served("wsgi:app", environment) as connection:
+        with served(environment) as connection:
             Page(connection, "/sign-in").seconds()  # Wait until the server has started.
-            return sum(Page(connection, *visit).seconds() for visit in visits)
+            return sum(Page(connection, *visits[name]).seconds() for name in _PAGES)
 
     pairs = []
     for _ in range(times):

@@ -11,8 +11,7 @@ from portal.config.settings import ROOT
 from tests.bench import link_load
 from tests.bench.measurement import Attempts, Goal, Row
 from tests.bench.release import compile_sources
-from tests.faults.coalition import build_coalition, open_portal
-from tests.faults.signing import use_standard_assurance
+from tests.faults.coalition import build_coalition, open_portal, use_standard_assurance
 from tests.faults.workload import mail_server
 from tests.support.cli import build_environment
 from tests.support.servers import running_portal
@@ -38,7 +37,7 @@ def _measure(data: Path, companies: int) -> tuple[float, float, float]:
         open_portal(build_environment(**portal.settings)) as app,
         ThreadPoolExecutor(companies) as pool,
     ):
-        coalition = build_coalition(app.extensions["rensho-installation"], companies=3)
+        coalition = build_coalition(app, companies=3)
         use_standard_assurance()
         link_load._send_letter(coalition, companies)
         link_load._wait_for_email()

@@ -18,8 +18,6 @@ from pyhanko.pdf_utils.incremental_writer import IncrementalPdfFileWriter
 from pyhanko.sign.signers import PdfSignatureMetadata, SimpleSigner, sign_pdf
 
 from portal import db
-from portal.app import create_app
-from portal.config.settings import Settings
 from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.letters.installation import Installation
@@ -29,6 +27,7 @@ from portal.letters.verification import service as verification
 from portal.letters.verification.signature import PinnedCertificate, find_signatures, verify_signature
 from tests.bench.letters import ROOT, example, pages_in
 from tests.bench.measurement import Attempts, Row, time_interleaved
+from tests.faults.coalition import open_new_portal
 from tests.support.client import submit
 from tests.support.letters.hostile_files import MEASURE, deep
 from tests.support.letters.seal_examples import render_stub_pdf
@@ -42,12 +41,8 @@ TOO_MANY = 250_000
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     """Measure with a new portal in the empty *folder*. A *trial* is a smoke test."""
-    url = f"sqlite:///{folder / 'rensho.db'}"
-    app = create_app(Settings(data_dir=folder, database_url=url, secret_key="s" * 40))
-    database, installation = db.get_database(), app.extensions["rensho-installation"]
-    try:
-        with database.write.begin() as connection:
-            db.Base.metadata.create_all(connection)
+    with open_new_portal(folder) as app:
+        installation = app.extensions["rensho-installation"]
         for count in (1,) if trial else WORKS:
             record, schedule = _make_letter(count, installation)
             pdf = render_letter_pdf(record, schedule)
@@ -61,9 +56,6 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
         if not trial:
             files += [deep(), _seal(render_stub_pdf(*_make_letter(TOO_MANY, installation)), installation)]
         yield from _measure_hostile_uploads(files, app, installation)
-    finally:
-        db.set_database(None)
-        database.dispose()
 
 
 def _make_letter(count: int, installation: Installation) -> tuple[dict[str, Any], bytes]:

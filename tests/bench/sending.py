@@ -23,7 +23,7 @@ from portal.signoffs.preconditions import SubmissionRef
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.reminders import send_manual_reminders
 from tests.bench.measurement import Attempts, Goal, Row, time_call
-from tests.faults.coalition import open_portal
+from tests.faults.coalition import open_new_portal
 from tests.support.scenarios.office import create_office
 
 
@@ -46,11 +46,7 @@ def _time_sending(folder: Path, count: int) -> tuple[float, float, float]:
         Signer(f"Studio {number} Ltd", f"Signer {number}", f"legal@studio{number}.example")
         for number in range(count)
     ]
-    with (
-        tempfile.TemporaryDirectory(dir=folder) as name,
-        open_portal({"RENSHO_DATA": name, "RENSHO_SECRET_KEY": "x" * 40}),
-    ):
-        db.run_migrations(db.get_database())
+    with tempfile.TemporaryDirectory(dir=folder) as name, open_new_portal(name):
         office = create_office()
         sending = time_call(partial(office.send, signers))
         (round_id,) = office.column("SELECT id FROM round")

@@ -14,12 +14,13 @@ from portal.notifications import outbox
 from portal.rehearsal import scenario
 from portal.signoffs.tally import get_verdict
 from tests.bench.association import PAGES, Size, count_page_queries, open_installation
-from tests.bench.link_load import _send_letter, read_defaults
+from tests.bench.link_load import _send_letter
 from tests.bench.query_counter import QueryCounts, count_queries
 from tests.faults.coalition import acting, build_coalition
 from tests.support.actors import anonymous_actor
 from tests.support.client import hidden_fields
 from tests.support.queued_mail import read_secret
+from tests.support.scenarios.link_signer import read_defaults
 from tests.support.sessions import restore_step_up
 from tests.support.signoffs.requests import latest_token
 
@@ -102,7 +103,7 @@ def test_rows_read_grow_only_within_per_member_allowance(counts, name):
 def test_whole_signature_with_its_emails_and_log_entries_stays_within_sql_statement_budget(app):
     restore_step_up(app)
     installation = app.extensions["rensho-installation"]
-    _send_letter(build_coalition(installation, companies=3, assurance=Assurance.standard), 2)
+    _send_letter(build_coalition(app, companies=3, assurance=Assurance.standard), 2)
     link, client, jobs = f"/sign/{latest_token()}", app.test_client(), JobRegistry()
     mail_jobs.register_jobs(jobs)
     audit_jobs.register_jobs(jobs, installation.log_key, installation.attesters)

@@ -1,13 +1,13 @@
 """Fixture data for fault tests: a coalition with an open vote and letters that are ready to issue."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 
 from flask import Flask
 
-from deploy.loopback import Topology
 from portal import db
 from portal.app import create_app
 from portal.campaigns.participation import answer_invitation
@@ -32,6 +32,7 @@ from portal.signoffs.dto import RoundView
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.opening import open_round
 
+SECRET_KEY = "x" * 40
 WORKS = "作品名,英題,種別,発表年,地域\n夜間飛行{0},Night Flight {0},アニメ映画,2019,JP\n"
 
 
@@ -42,6 +43,7 @@ class SeatedUser:
     email: str
     person_id: str
     seat_id: str
+    member_id: str | None
 
 
 @dataclass(frozen=True)
@@ -59,11 +61,6 @@ class Coalition:
     officer: SeatedUser | None = None
 
 
-def open_node_app(topology: Topology) -> AbstractContextManager[Flask]:
-    """Open the application in this process, with the settings of the topology's first node."""
-    return open_portal(topology.environment(topology.nodes[0]))
-
-
 @contextmanager
 def open_portal(environment: Mapping[str, str]) -> Iterator[Flask]:
     """Yield the application with these settings, and make its database the current one."""
@@ -77,6 +74,14 @@ def open_portal(environment: Mapping[str, str]) -> Iterator[Flask]:
         database.dispose()
 
 
+@contextmanager
+def open_new_portal(folder: Path | str) -> Iterator[Flask]:
+    """Yield the application on a migrated SQLite database in *folder*."""
+    with open_portal({"RENSHO_DATA": str(folder), "RENSHO_SECRET_KEY": SECRET_KEY}) as app:
+        db.run_migrations(db.get_database())
+        yield app
+
+
 def acting(user: SeatedUser) -> Actor:
     """Return an actor for *user*, with a fresh step-up proof."""
     now = datetime.now(UTC)
@@ -86,7 +91,7 @@ def acting(user: SeatedUser) -> Actor:
 
 
 def build_coalition(
-    installation: Installation,
+    app: Flask,
     *,
     companies: int,
     letters: int = 0,
@@ -98,7 +103,7 @@ def build_coalition(
     The letters are approved by the first three companies. *works* returns the CSV works list for a company's
     index.
     """
-    now = datetime.now(UTC)
+    installation, now = app.extensions["rensho-installation"], datetime.now(UTC)
     system = system_actor(now - timedelta(days=2))
     scenario.set_up_association(system, installation, load_example_association()["association"])
     if assurance:
@@ -113,14 +118,26 @@ def build_coalition(
         round_ = _open_round(staff, seats[:3], brief, now, installation, works)
         for seat in seats[:3]:
             scenario.approve_round(scenario.actor_for_seat(seat, now), round_.id)
-        db.run(close_round, scenario.actor_for_seat(staff, now), round_id=round_.id)
-        digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-        db.run(countersign_letter, scenario.actor_for_seat(officer, now), round_id=round_.id, **digests)
+        close_and_countersign(
+            round_, scenario.actor_for_seat(staff, now), scenario.actor_for_seat(officer, now)
+        )
         letter_ids.append(round_.letter_id)
     vote = _open_round(staff, seats, brief, now, installation, works)
     return Coalition(
         _to_user(staff), [_to_user(signatory) for signatory in seats], vote.id, letter_ids, _to_user(officer)
     )
+
+
+def close_and_countersign(round_: RoundView, staff: Actor, officer: Actor) -> None:
+    db.run(close_round, staff, round_id=round_.id)
+    digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
+    db.run(countersign_letter, officer, round_id=round_.id, **digests)
+
+
+def use_standard_assurance() -> None:
+    """Let companies sign later letters with an emailed code."""
+    system = system_actor(datetime.now(UTC))
+    db.run(update_association_settings, system, choices={"assurance": "standard"}, expected_digest="")
 
 
 def _create_seat(actor: Actor, member_id: str | None, name: str, roles: Sequence[Role]) -> SeatView:
@@ -180,4 +197,4 @@ def _open_round(
 
 
 def _to_user(seat: SeatView) -> SeatedUser:
-    return SeatedUser(seat.email, seat.person_id, seat.id)
+    return SeatedUser(seat.email, seat.person_id, seat.id, seat.member_id)

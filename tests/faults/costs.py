@@ -6,7 +6,6 @@ CPU time is the sum for the portal and PostgreSQL, so other load on the machine 
 import os
 import signal
 import sys
-import tempfile
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -24,7 +23,8 @@ from portal.drafting.composition.brief import brief_from_toml
 from portal.drafting.wizard import examples
 from portal.rehearsal import scenario
 from tests.faults.clients import APPROVE, cookie_for
-from tests.faults.coalition import WORKS, Coalition, acting, build_coalition, open_node_app
+from tests.faults.coalition import WORKS, Coalition, acting
+from tests.faults.workload import SimulatedUsers, temporary_folder
 from tests.support.client import hidden_fields
 from tests.support.issuing import issue_letter
 from tests.support.sessions import next_code
@@ -76,13 +76,9 @@ def measure(meter: Meter, app: Flask, coalition: Coalition) -> None:
     """Print the cost of each action."""
     client, path = app.test_client(), f"/rounds/{coalition.vote}/sign"
     client.set_cookie("__Host-rensho", cookie_for(app, coalition.signatories[0]), secure=True)
-    get = partial(client.get, path, base_url=app.extensions["rensho-settings"].base_url)
-    post = partial(
-        client.post,
-        path,
-        base_url=app.extensions["rensho-settings"].base_url,
-        headers={"Referer": app.extensions["rensho-settings"].base_url + path},
-    )
+    base_url = app.extensions["rensho-settings"].base_url
+    get = partial(client.get, path, base_url=base_url)
+    post = partial(client.post, path, base_url=base_url, headers={"Referer": base_url + path})
     fields, code = hidden_fields(get().text) | APPROVE, next_code(coalition.signatories[0].email)
     assert post(data={**fields, "key": new_id(), "code": code}).status_code == 303
     worker = app.extensions["rensho-worker"]()
@@ -113,12 +109,12 @@ def main() -> int:
     """Measure on PostgreSQL."""
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
     with (
-        tempfile.TemporaryDirectory(prefix="rensho-") as name,
-        Topology(Path(name), ("web1", "web2"), "postgres", apart=False) as topology,
-        open_node_app(topology) as app,
+        temporary_folder() as folder,
+        SimulatedUsers.start(
+            Topology(folder, ("web1", "web2"), "postgres", apart=False), companies=8, letters=3
+        ) as users,
     ):
-        coalition = build_coalition(app.extensions["rensho-installation"], companies=8, letters=3)
-        measure(Meter(topology.processes["primary"].pid), app, coalition)
+        measure(Meter(users.topology.processes["primary"].pid), users.app, users.coalition)
     return 0
 
 

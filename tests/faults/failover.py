@@ -9,23 +9,13 @@ import argparse
 import logging
 import signal
 import sys
-import tempfile
 import time
 from contextlib import nullcontext
 from dataclasses import dataclass
-from pathlib import Path
 
 from deploy.loopback import Topology, wait_until
-from tests.faults.coalition import build_coalition, open_node_app
-from tests.faults.hosts import NODES, Hosts
-from tests.faults.workload import (
-    AcknowledgedWork,
-    SimulatedUsers,
-    WorkloadAudit,
-    audit_work,
-    count_delivered_files,
-    finish_pending_jobs,
-)
+from tests.faults.hosts import Hosts
+from tests.faults.workload import NODES, AcknowledgedWork, SimulatedUsers, WorkloadAudit, temporary_folder
 
 MAX_DOWNTIME = 15.0
 """Seconds after the promotion within which every signatory must succeed again."""
@@ -62,20 +52,17 @@ def lose_the_standby(users: SimulatedUsers) -> tuple[int, float]:
     return rejected, seconds
 
 
-def run_failover(
-    letters: int, *, silent: bool = False, noticed: float = 1.0
-) -> tuple[Outage, AcknowledgedWork, WorkloadAudit]:
-    """Run one failover and return the outage, the acknowledged work and the audit of it.
-
-    *noticed* is the delay in seconds before the standby is promoted.
-    """
+def run_failover(letters: int, *, silent: bool = False) -> tuple[Outage, AcknowledgedWork, WorkloadAudit]:
+    """Run one failover and return the outage, the acknowledged work and the audit of it."""
     with (
-        tempfile.TemporaryDirectory(prefix="rensho-") as name,
-        Hosts(Path(name), {"primary": "data"}, "pair") if silent else Topology(Path(name), NODES) as topology,
-        open_node_app(topology) as app,
+        temporary_folder() as folder,
+        SimulatedUsers.start(
+            Hosts(folder, {"primary": "data"}, "pair") if silent else Topology(folder, NODES),
+            companies=8,
+            letters=letters,
+        ) as users,
     ):
-        coalition = build_coalition(app.extensions["rensho-installation"], companies=8, letters=letters)
-        users = SimulatedUsers(topology, app, coalition)
+        topology = users.topology
         with users.working(pause=0.3, between_letters=None) as work:
             users.await_everybody()
             rejected, read_seconds = lose_the_standby(users)
@@ -83,19 +70,13 @@ def run_failover(
             time.sleep(0.3)  # Let staff start issuing a letter.
             with topology.cut("data") if isinstance(topology, Hosts) else nullcontext():
                 topology.kill("primary")
-                time.sleep(noticed)
+                time.sleep(1)  # The failure is not noticed at once.
                 topology.promote()
                 downtime = users.await_everybody()
             wait_until("the portal", topology.answers, 90)
             users.await_the_worker()
-        for node in NODES:
-            topology.kill(node)
-        finish_pending_jobs(app)
-        return (
-            Outage(rejected, read_seconds, downtime),
-            work,
-            audit_work(app, coalition, work, count_delivered_files(topology.folder)),
-        )
+        users.stop_nodes()
+        return Outage(rejected, read_seconds, downtime), work, users.audit()
 
 
 def main() -> int:

@@ -3,39 +3,14 @@
 import socket
 import ssl
 from contextlib import suppress
-from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from threading import Event, Thread
 from typing import Final, Self
 
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.x509.oid import NameOID
+from tests.support.notifications.relay import write_certificate
 
 FAILURES: Final = ("refusing", "silent", "slow", "garbage", "wrong certificate")
 """Failure modes: connection refused, no handshake, no response, garbage, and a wrong certificate."""
-
-
-def certificate(folder: Path, name: str) -> Path:
-    """Write a self-signed certificate for *name* and its key to one PEM file, and return its path."""
-    key = ec.generate_private_key(ec.SECP256R1())
-    now, subject = datetime.now(UTC), x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
-    cert = (
-        x509.CertificateBuilder(subject, subject, key.public_key(), x509.random_serial_number())
-        .not_valid_before(now - timedelta(days=1))
-        .not_valid_after(now + timedelta(days=1))
-        .add_extension(x509.SubjectAlternativeName([x509.DNSName(name)]), critical=False)
-        .sign(key, hashes.SHA256())
-    )
-    path = folder / f"{name}.pem"
-    path.write_bytes(
-        cert.public_bytes(serialization.Encoding.PEM)
-        + key.private_bytes(
-            serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
-        )
-    )
-    return path
 
 
 class FaultProxy:
@@ -46,9 +21,10 @@ class FaultProxy:
 
     def __init__(self, upstream_port: int, folder: Path) -> None:
         self.upstream_port, self.failure = upstream_port, ""
-        self.trusted = certificate(folder, "localhost")
+        self.trusted = write_certificate(folder / "localhost.pem")
+        wrong = write_certificate(folder / "elsewhere.pem", "elsewhere.example")
         self._contexts = {}
-        for failure, path in ("", self.trusted), (FAILURES[-1], certificate(folder, "elsewhere.example")):
+        for failure, path in ("", self.trusted), (FAILURES[-1], wrong):
             self._contexts[failure] = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             self._contexts[failure].load_cert_chain(path)
         self._stop = Event()

@@ -15,17 +15,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from deploy.loopback import Topology, find_program, wait_until
-from tests.faults.coalition import build_coalition, open_node_app
-from tests.faults.workload import (
-    AcknowledgedWork,
-    SimulatedUsers,
-    WorkloadAudit,
-    audit_work,
-    count_delivered_files,
-    finish_pending_jobs,
-)
-
-NODES = ("web1", "web2", "worker1")
+from tests.faults.workload import NODES, AcknowledgedWork, SimulatedUsers, WorkloadAudit
 
 
 @contextmanager
@@ -63,15 +53,14 @@ def fill_disk(disk: Path) -> Iterator[None]:
 
 def run_full_disk(database: str, times: int) -> tuple[int, AcknowledgedWork, WorkloadAudit]:
     """Return the number of sign-offs rejected for lack of space, the acknowledged work and its audit."""
-    kind = "sqlite" if database == "sqlite" else "postgres"
     settings = {"RENSHO_LOG": "json", "RENSHO_METRICS_TOKEN": "t" * 40}  # These also write to the disk.
     with (
         small_disk() as disk,
-        Topology(disk, NODES, kind, apart=False, settings=settings) as topology,
-        open_node_app(topology) as app,
+        SimulatedUsers.start(
+            Topology(disk, NODES, database, apart=False, settings=settings), companies=8, letters=2
+        ) as users,
     ):
-        coalition = build_coalition(app.extensions["rensho-installation"], companies=8, letters=2)
-        users, rejected = SimulatedUsers(topology, app, coalition), 0
+        topology, rejected = users.topology, 0
         with users.working(pause=0.3, between_letters=None) as work:
             users.await_everybody()
             read, processes = users.reader(), topology.living()
@@ -84,10 +73,8 @@ def run_full_disk(database: str, times: int) -> tuple[int, AcknowledgedWork, Wor
                 wait_until("the portal", topology.answers)
                 users.await_the_worker()
             assert topology.living() == processes, "a process has died"
-        for node in NODES:
-            topology.kill(node)
-        finish_pending_jobs(app)
-        return rejected, work, audit_work(app, coalition, work, count_delivered_files(disk))
+        users.stop_nodes()
+        return rejected, work, users.audit()
 
 
 def main() -> int:

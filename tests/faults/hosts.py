@@ -11,7 +11,6 @@ import random
 import signal
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -19,17 +18,8 @@ from pathlib import Path
 from typing import Final, Literal, Self
 
 from deploy.loopback import Topology, find_program, wait_until
-from tests.faults.coalition import build_coalition, open_node_app
-from tests.faults.workload import (
-    AcknowledgedWork,
-    SimulatedUsers,
-    WorkloadAudit,
-    audit_work,
-    count_delivered_files,
-    finish_pending_jobs,
-)
+from tests.faults.workload import NODES, AcknowledgedWork, SimulatedUsers, WorkloadAudit, temporary_folder
 
-NODES = ("web1", "web2", "worker1")
 HOSTS: Final[Mapping[str, str]] = {
     "web1": "web",
     "web2": "web",
@@ -135,17 +125,15 @@ class Hosts(Topology):
 
 
 def run_partitions(
-    cuts: int, *, seconds: float, letters: int, seed: int = 0
+    cuts: int, *, seconds: float, letters: int
 ) -> tuple[list[str], AcknowledgedWork, WorkloadAudit]:
     """Cause network partitions of up to *seconds*. Return them, the acknowledged work and its audit."""
-    rng = random.Random(seed)
+    rng = random.Random(0)
     with (
-        tempfile.TemporaryDirectory(prefix="rensho-") as name,
-        Hosts(Path(name)) as topology,
-        open_node_app(topology) as app,
+        temporary_folder() as folder,
+        SimulatedUsers.start(Hosts(folder), companies=8, letters=letters) as users,
     ):
-        coalition = build_coalition(app.extensions["rensho-installation"], companies=8, letters=letters)
-        users, partitions = SimulatedUsers(topology, app, coalition), list[str]()
+        topology, partitions = users.topology, list[str]()
         with users.working(pause=0.05) as work:
             wait_until("the first sign-offs", lambda: len(work.signed) >= 8)
             for number in range(cuts):
@@ -158,10 +146,8 @@ def run_partitions(
                 wait_until("the portal", topology.answers, 90)
                 users.await_staff()
                 users.await_the_worker()
-        for node in NODES:
-            topology.kill(node)
-        finish_pending_jobs(app)
-        return partitions, work, audit_work(app, coalition, work, count_delivered_files(topology.folder))
+        users.stop_nodes()
+        return partitions, work, users.audit()
 
 
 def main() -> int:

@@ -8,7 +8,6 @@ import os
 import random
 import signal
 import sys
-import tempfile
 import time
 from collections import Counter
 from datetime import UTC, datetime
@@ -22,18 +21,16 @@ from portal import db
 from portal.core.actor import Actor, system_actor
 from portal.jobs.models import Job
 from portal.notifications.models import Message, MessageState
-from tests.faults.coalition import build_coalition, open_node_app
-from tests.faults.signing import LinkSigners, Mailboxes, use_standard_assurance
+from tests.faults.coalition import use_standard_assurance
+from tests.faults.signing import LinkSigners, Mailboxes
 from tests.faults.workload import (
+    NODES,
     RETRY_TIMEOUT,
     AcknowledgedWork,
     WorkloadAudit,
-    audit_work,
-    finish_pending_jobs,
     mail_server,
+    temporary_folder,
 )
-
-NODES = ("web1", "web2", "worker1")
 
 
 def kill_at_random(
@@ -96,28 +93,24 @@ def run_kills(
 ) -> tuple[Counter[str], AcknowledgedWork, WorkloadAudit]:
     """Return the kill counts, the acknowledged work and its audit."""
     mailboxes = Mailboxes()
-    with (
-        tempfile.TemporaryDirectory(prefix="rensho-") as name,
-        mail_server(mailboxes.receive) as (mail, arrived),
-        Topology(
-            Path(name), NODES, "sqlite" if database == "sqlite" else "postgres", apart=False,
-            # With the application preloaded in the master, a killed worker is replaced quickly.
-            settings={"GUNICORN_CMD_ARGS": "--preload", "RENSHO_MAIL": mail, "RENSHO_MAIL_FROM": "a@faults.example"},
-        ) as topology,
-        open_node_app(topology) as app,
-    ):  # fmt: skip
-        coalition = build_coalition(app.extensions["rensho-installation"], companies=3)
-        use_standard_assurance()
-        users = LinkSigners(topology, app, coalition, mailboxes=mailboxes)
-        with users.working() as work:
-            wait_until("the first letter", lambda: bool(work.issued or work.broken), RETRY_TIMEOUT)
-            killed = kill_at_random(topology, work, kills, random.Random(seed))
-            wait_until("the portal", topology.answers, 90)
-            users.await_the_worker()
-        for node in NODES:
-            topology.kill(node)
-        finish_pending_jobs(app)
-        return killed, work, audit_work(app, coalition, work, arrived)
+    with temporary_folder() as folder, mail_server(mailboxes.receive) as (mail, arrived):
+        # With the application preloaded in the master, a killed worker is replaced quickly.
+        settings = {
+            "GUNICORN_CMD_ARGS": "--preload",
+            "RENSHO_MAIL": mail,
+            "RENSHO_MAIL_FROM": "a@faults.example",
+        }
+        topology = Topology(folder, NODES, database, apart=False, settings=settings)
+        with LinkSigners.start(topology, companies=3) as users:
+            users.mailboxes = mailboxes
+            use_standard_assurance()
+            with users.working() as work:
+                wait_until("the first letter", lambda: bool(work.issued or work.broken), RETRY_TIMEOUT)
+                killed = kill_at_random(topology, work, kills, random.Random(seed))
+                wait_until("the portal", topology.answers, 90)
+                users.await_the_worker()
+            users.stop_nodes()
+            return killed, work, users.audit(arrived)
 
 
 def main() -> int:

@@ -13,34 +13,27 @@ import socket
 import ssl
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
-from datetime import UTC, datetime
-from pathlib import Path
 from urllib.request import urlopen
 
 from deploy.loopback import Topology, find_program, wait_until
-from portal import db
 from portal.config.settings import ROOT
-from portal.core.actor import system_actor
-from portal.notifications import outbox
 from tests.faults.clients import SocketClient
-from tests.faults.coalition import build_coalition, open_node_app
 from tests.faults.workload import (
+    NODES,
     AcknowledgedWork,
     SimulatedUsers,
     WorkloadAudit,
-    audit_work,
-    count_delivered_files,
+    count_unsent_mail,
+    temporary_folder,
 )
 from tests.support.client import hidden_fields
 
-NODES = ("web1", "web2", "worker1")
 WARM_UP_SECONDS = 5.0
 """Warm-up seconds before measuring."""
 
@@ -72,13 +65,10 @@ class ResponseTimes:
 def portal(clients: int) -> Iterator[SimulatedUsers]:
     """Start the topology with a vote that is open to *clients* companies."""
     with (
-        tempfile.TemporaryDirectory(prefix="rensho-") as name,
-        Topology(Path(name), NODES, "postgres", apart=False) as topology,
-        open_node_app(topology) as app,
+        temporary_folder() as folder,
+        SimulatedUsers.start(Topology(folder, NODES, "postgres", apart=False), companies=clients) as users,
     ):
-        yield SimulatedUsers(
-            topology, app, build_coalition(app.extensions["rensho-installation"], companies=clients)
-        )
+        yield users
 
 
 @dataclass(frozen=True)
@@ -109,9 +99,6 @@ def sign_offs(
         time.sleep(seconds)
         return ResponseTimes(time.monotonic() - started, list(work.seconds))
 
-    def count_unsent() -> int:
-        return db.read(outbox.get_mail_backlog, system_actor(datetime.now(UTC))).waiting
-
     users.visits = True  # Visits first: later, each company's page would read hundreds of answers.
     with users.working() as work:
         wait_until(
@@ -120,14 +107,9 @@ def sign_offs(
         visits = measure(seconds / 3)
         users.visits = False
         forms = measure(seconds)
-    result = SignoffLoadResult(
-        forms, visits, count_unsent(), wait_until("the mail", lambda: not count_unsent(), 60 + 10 * seconds)
-    )
-    return (
-        result,
-        work,
-        audit_work(users.app, users.coalition, work, count_delivered_files(users.topology.folder)),
-    )
+    waiting = count_unsent_mail()
+    sending = wait_until("the mail", lambda: not count_unsent_mail(), 60 + 10 * seconds)
+    return SignoffLoadResult(forms, visits, waiting, sending), work, users.audit()
 
 
 def measure_baseline() -> float:

@@ -6,9 +6,7 @@
 import argparse
 from dataclasses import dataclass, fields
 from math import ceil
-from typing import TypeVar
 
-T = TypeVar("T", "Costs", "Usage", "Prices")
 SIZES = (10, 100, 1_000)
 
 
@@ -140,7 +138,7 @@ def main() -> None:
             )
     options = vars(parser.parse_args())
 
-    def build(group: type[T]) -> T:
+    def build[T](group: type[T]) -> T:
         return group(**{field.name: options[field.name] for field in fields(group)})
 
     for heading, shared in (("One installation per association", False), ("Shared processes", True)):

@@ -9,15 +9,11 @@ import time
 from collections import Counter, defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
 from email import message_from_bytes, policy
 from functools import partial
 from queue import Empty, SimpleQueue
 
-from portal import db
-from portal.core.actor import system_actor
 from portal.core.ids import new_id
-from portal.members.registry.service import get_association, set_association
 from tests.faults.clients import PortalResponse, SocketClient, Unacknowledged, cookie_for
 from tests.faults.workload import SimulatedUsers
 from tests.support.client import hidden_fields
@@ -53,21 +49,6 @@ class Mailboxes:
             self.codes[email].put(code[1])
         elif (link := re.search(r"/sign/[\w-]+", text)) and (number := re.search(r"number (\d+)", text)):
             self.links[email].put((int(number[1]), link[0]))
-
-
-def use_standard_assurance() -> None:
-    """Let companies sign later letters with an emailed code."""
-    system = system_actor(datetime.now(UTC))
-    association = db.read(lambda session, _actor: get_association(session), system)
-    db.run(
-        set_association,
-        system,
-        names=association.names,
-        code=association.code,
-        address=association.address,
-        contact=association.contact,
-        choices={"assurance": "standard"},
-    )
 
 
 @dataclass

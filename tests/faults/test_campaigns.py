@@ -40,7 +40,7 @@ def test_workload_audit_reports_lost_duplicated_and_corrupt_work(
     shutil.copy(sqlite_template, tmp_path / "rensho.db")
     with open_portal({"RENSHO_DATA": str(tmp_path), "RENSHO_SECRET_KEY": "x" * 40}) as app:
         coalition, work = (
-            build_coalition(app.extensions["rensho-installation"], companies=3),
+            build_coalition(app, companies=3),
             AcknowledgedWork(),
         )
         assert audit_work(

@@ -3,6 +3,7 @@
 import random
 import re
 import sys
+import tempfile
 import threading
 import time
 from collections import Counter
@@ -12,7 +13,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
+from typing import Self
 
 import sqlalchemy as sa
 from aiosmtpd.controller import Controller
@@ -27,16 +28,23 @@ from portal.core.actor import system_actor
 from portal.core.errors import DatabaseBusyError
 from portal.core.ids import new_id
 from portal.letters.installation import Installation
+from portal.notifications import outbox
 from portal.notifications.outbox import WITHDRAWN
 from portal.ops.backup.file_refs import list_required_digests
 from tests.faults.clients import Signatory, SocketClient, Unacknowledged, cookie_for, issue
-from tests.faults.coalition import Coalition
+from tests.faults.coalition import Coalition, build_coalition, open_portal
 from tests.support.issuing import list_edition_digests
 from tests.support.sessions import next_code
 
-T = TypeVar("T")
+NODES = ("web1", "web2", "worker1")
 RETRY_TIMEOUT = 120.0
 """Seconds within which a retried request must succeed."""
+
+
+@contextmanager
+def temporary_folder() -> Iterator[Path]:
+    with tempfile.TemporaryDirectory(prefix="rensho-") as name:
+        yield Path(name)
 
 
 @dataclass
@@ -79,6 +87,25 @@ class SimulatedUsers:
     """If true, each sign-off is a whole visit: new connection and session, page, TOTP code, receipt."""
     _stop: threading.Event = field(default_factory=threading.Event)
     _hurry: threading.Event = field(default_factory=threading.Event)
+
+    @classmethod
+    @contextmanager
+    def start(cls, topology: Topology, *, companies: int, letters: int = 0) -> Iterator[Self]:
+        """Start *topology*, open its first node's application in this process, and build a coalition."""
+        with topology, open_portal(topology.environment(topology.nodes[0])) as app:
+            yield cls(topology, app, build_coalition(app, companies=companies, letters=letters))
+
+    def audit(self, arrived: Counter[str] | None = None) -> WorkloadAudit:
+        """Audit the work against the mail that *arrived*, by default that in the nodes' folders."""
+        if arrived is None:
+            arrived = count_delivered_files(self.topology.folder)
+        return audit_work(self.app, self.coalition, self.work, arrived)
+
+    def stop_nodes(self) -> None:
+        """Kill the nodes, and finish their jobs in this process."""
+        for node in self.topology.nodes:
+            self.topology.kill(node)
+        finish_pending_jobs(self.app)
 
     def browser(self, who: int | None = None) -> SocketClient:
         """Return a browser for the signatory with this index, or for staff if it is None."""
@@ -238,7 +265,7 @@ class SimulatedUsers:
             if response is not None and response.status == 200:
                 self.work.checkpoints.add(response.text)
 
-    def _try_once(self, started: float, request: Callable[[], T]) -> T | None:
+    def _try_once[T](self, started: float, request: Callable[[], T]) -> T | None:
         """Return the result of *request*, or None after a retryable error and a short wait.
 
         Raises `TimeoutError` once `RETRY_TIMEOUT` has passed since *started*.
@@ -257,7 +284,7 @@ class SimulatedUsers:
         time.sleep(random.uniform(0.1, 0.5))
         return None
 
-    def _retry(self, started: float, request: Callable[[], T]) -> T:
+    def _retry[T](self, started: float, request: Callable[[], T]) -> T:
         while (result := self._try_once(started, request)) is None:
             pass
         return result
@@ -295,6 +322,10 @@ class WorkloadAudit:
 def finish_pending_jobs(app: Flask) -> None:
     """Run the jobs that killed workers left unfinished, as if their leases had expired."""
     app.extensions["rensho-worker"]().drain(datetime.now(UTC) + timedelta(minutes=5))
+
+
+def count_unsent_mail() -> int:
+    return db.read(outbox.get_mail_backlog, system_actor(datetime.now(UTC))).waiting
 
 
 def _load_pdfs(app: Flask) -> list[bytes]:

@@ -11,7 +11,7 @@ import resource
 import statistics
 import sys
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -191,11 +191,11 @@ def run_round(data: bytes, measured: StepTimings) -> None:
     measured.close(statistics.median(before + measure_calamine_read(data)))
 
 
-def main(prepare: Callable[[], bytes] = generate_workbook, rounds: int = 3) -> int:
+def main(rounds: int = 3) -> None:
     """Run the benchmark and print the results."""
     load_models()
     install_callbacks()
-    data, timings = prepare(), StepTimings()
+    data, timings = generate_workbook(), StepTimings()
     for _ in range(rounds):
         run_round(data, timings)
     baseline = statistics.median(baseline for baseline, _ in timings.rounds)
@@ -211,8 +211,7 @@ def main(prepare: Callable[[], bytes] = generate_workbook, rounds: int = 3) -> i
         1 << 10 if sys.platform != "darwin" else 1 << 20
     )
     print(f"At most {peak_mb:.0f} MB of memory, the workbook and this measuring included")
-    return 0
 
 
 if __name__ == "__main__":
-    raise SystemExit(main())
+    main()
