@@ -390,7 +390,7 @@ def print_results(results: FuzzResults) -> None:
     groups = results.kinds()
     for (kind, where), findings in sorted(groups.items(), key=lambda item: -len(item[1])):
         print(
-            f"{len(findings)} × {kind}: {where}\n    {findings[0].detail[:600]}\n    {findings[0].binding[-1_500:]}".rstrip()
+            f"{len(findings)} × {kind}: {where}\n    {findings[0].detail[:600]}\n    {findings[0].about[-1_500:]}".rstrip()
         )
     print(
         f"\n{results.requests:,} requests to {len(results.endpoints)} endpoints; {len(results.findings)} findings, {len(groups)} kinds"

@@ -6,8 +6,6 @@ import zlib
 from random import Random
 from typing import Final
 
-KIBIBYTE: Final = 1 << 10
-
 CONTROLS: Final = (
     "\x00",
     "a\x00b",
