@@ -5,8 +5,9 @@ import pytest
 from portal import db
 from portal.audit import keys, log, merkle
 from portal.audit.keys import PREVIOUS_SEED_FILE, load_or_make_signer, rotate_log_key
+from portal.audit.log import sign_checkpoint
 from portal.audit.signed_note import NoteError, TlogProof, verify_checkpoint
-from tests.support.log import ACTOR, add, check, proof, sign
+from tests.support.log import ACTOR, add, check, proof
 
 pytestmark = pytest.mark.both_databases
 
@@ -25,14 +26,14 @@ def rotate(path):
 def test_old_and_new_log_keys_both_sign_until_the_old_key_is_removed(database, path):
     old = load_or_make_signer(path, ORIGIN)
     db.run(lambda s, a: add(s, a, count=3), ACTOR)
-    db.run(sign, ACTOR, key=old)
+    db.run(sign_checkpoint, ACTOR, key=old)
     early_proof = proof("letters:letter:issued", "s1")
     new = rotate(path)
     assert new.vkey != old.vkey
     assert (new.original_verifier, new.verifiers) == (old.verifier, (new.verifier, old.verifier))
 
     db.run(lambda s, a: add(s, a, count=1, start=3), ACTOR)
-    dual_signed = db.run(sign, ACTOR, key=new).text
+    dual_signed = db.run(sign_checkpoint, ACTOR, key=new).text
     assert verify_checkpoint(dual_signed, old.verifier) == verify_checkpoint(dual_signed, new.verifier)
     assert verify_checkpoint(dual_signed, new.verifier).size == 4
     late_proof = proof("letters:letter:issued", "s1")
@@ -40,14 +41,14 @@ def test_old_and_new_log_keys_both_sign_until_the_old_key_is_removed(database, p
     assert late_proof.verify(leaf, old.verifier) == late_proof.verify(leaf, new.verifier)
     # A process that has not been restarted keeps signing with only the old key. Neither process fails.
     db.run(lambda s, a: add(s, a, count=1, start=4), ACTOR)
-    assert verify_checkpoint(db.run(sign, ACTOR, key=old).text, old.verifier).size == 5
+    assert verify_checkpoint(db.run(sign_checkpoint, ACTOR, key=old).text, old.verifier).size == 5
     db.run(lambda s, a: add(s, a, count=1, start=5), ACTOR)
-    db.run(sign, ACTOR, key=new)
+    db.run(sign_checkpoint, ACTOR, key=new)
 
     path.with_name(PREVIOUS_SEED_FILE).unlink()
     new_only = load_or_make_signer(path, ORIGIN)
     db.run(lambda s, a: add(s, a, count=1, start=6), ACTOR)
-    text = db.run(sign, ACTOR, key=new_only).text
+    text = db.run(sign_checkpoint, ACTOR, key=new_only).text
     with pytest.raises(NoteError):
         verify_checkpoint(text, old.verifier)
     assert check(new_only).is_intact, [str(problem) for problem in check(new_only).problems]
@@ -61,7 +62,7 @@ def test_old_and_new_log_keys_both_sign_until_the_old_key_is_removed(database, p
 def test_checkpoint_of_an_unlisted_earlier_key_is_rejected(database, path):
     """Without its line in the list of earlier keys, the old key's checkpoint is untrusted."""
     db.run(add, ACTOR)
-    db.run(sign, ACTOR, key=load_or_make_signer(path, ORIGIN))
+    db.run(sign_checkpoint, ACTOR, key=load_or_make_signer(path, ORIGIN))
     new = rotate(path)
     path.with_name(keys.EARLIER_KEYS_FILE).write_text("")
     path.with_name(PREVIOUS_SEED_FILE).unlink()

@@ -14,13 +14,14 @@ import sqlalchemy as sa
 from portal import db
 from portal.audit import integrity, log, merkle
 from portal.audit.keys import load_or_make_signer
+from portal.audit.log import sign_checkpoint
 from portal.audit.signed_note import NoteError, TlogProof, verify_checkpoint
 from portal.core.actor import system_actor
 from portal.core.errors import Forbidden
 from portal.core.permissions import Role
 from tests.audit.tables import TABLES
 from tests.support.actors import make_actor
-from tests.support.log import ACTOR, AT, add, check, forge, proof, sign
+from tests.support.log import ACTOR, AT, add, check, forge, proof
 
 pytestmark = pytest.mark.both_databases
 
@@ -141,7 +142,7 @@ def test_log_entry_is_limited_to_65535_bytes(database):
 @pytest.mark.asvs("16.4.2")
 def test_log_tables_reject_update_and_delete(database, log_key, table, verb):
     db.run(add, ACTOR)
-    db.run(sign, ACTOR, key=log_key)
+    db.run(sign_checkpoint, ACTOR, key=log_key)
     column = {"log_entry": "subject", "log_node": "hash", "log_checkpoint": "text"}[table]
     with pytest.raises(sa.exc.DBAPIError, match="append-only"), database.write.begin() as connection:
         connection.exec_driver_sql(verb.format(table, column, column))
@@ -150,7 +151,7 @@ def test_log_tables_reject_update_and_delete(database, log_key, table, verb):
 def test_inclusion_proofs_verify_and_exist_only_up_to_the_checkpoint(database, log_key):
     for n in range(7):
         db.run(add, ACTOR, count=n, start=n * 10)
-    checkpoint = db.run(sign, ACTOR, key=log_key)
+    checkpoint = db.run(sign_checkpoint, ACTOR, key=log_key)
     db.run(add, ACTOR, count=4, start=100)  # after the checkpoint
     for entry in all_entries():
         inclusion = proof(entry.kind, entry.subject)
@@ -166,27 +167,27 @@ def test_inclusion_proofs_verify_and_exist_only_up_to_the_checkpoint(database, l
 def test_inclusion_proof_is_for_the_latest_matching_entry(database, log_key):
     for n in range(3):
         db.run(lambda s, a, n=n: log.append(s, a, "letters:letter:issued", "same", {"n": n}), ACTOR)
-    db.run(sign, ACTOR, key=log_key)
+    db.run(sign_checkpoint, ACTOR, key=log_key)
     assert json.loads(proof("letters:letter:issued", "same").extra)["payload"] == {"n": 2}
 
 
 @pytest.mark.variation
 def test_signing_an_unchanged_log_returns_the_same_checkpoint(database, log_key):
     db.run(add, ACTOR, count=3)
-    first = db.run(sign, ACTOR, key=log_key)
-    assert db.run(sign, system_actor(AT + timedelta(days=1)), key=log_key) == first
+    first = db.run(sign_checkpoint, ACTOR, key=log_key)
+    assert db.run(sign_checkpoint, system_actor(AT + timedelta(days=1)), key=log_key) == first
     assert log_key.memory.read_text() == first.text
     db.run(add, ACTOR)
-    second = db.run(sign, ACTOR, key=log_key)
+    second = db.run(sign_checkpoint, ACTOR, key=log_key)
     assert second.size == 4
     assert db.read(lambda s, _a: log.get_latest_checkpoint(s), ACTOR) == second
     assert check(log_key).is_intact
 
 
 def test_an_empty_log_can_be_signed_and_grows_from_there(database, log_key):
-    assert db.run(sign, ACTOR, key=log_key).size == 0
+    assert db.run(sign_checkpoint, ACTOR, key=log_key).size == 0
     db.run(add, ACTOR, count=3)
-    assert db.run(sign, ACTOR, key=log_key).size == 3
+    assert db.run(sign_checkpoint, ACTOR, key=log_key).size == 3
     assert check(log_key) == integrity.LogCheck(3, 2, ())
 
 
@@ -196,7 +197,7 @@ def test_checkpoint_excludes_entries_of_its_own_transaction(database, log_key):
         return log.sign_checkpoint(session, actor, log_key)
 
     assert db.run(append_and_sign, ACTOR).size == 0
-    assert db.run(sign, ACTOR, key=log_key).size == 1
+    assert db.run(sign_checkpoint, ACTOR, key=log_key).size == 1
 
 
 def test_checkpoint_signed_after_a_crash_equals_the_one_saved_before(database, log_key):
@@ -209,7 +210,7 @@ def test_checkpoint_signed_after_a_crash_equals_the_one_saved_before(database, l
     with pytest.raises(ZeroDivisionError):
         db.run(crash, ACTOR)
     saved_text = log_key.memory.read_text()
-    assert db.run(sign, ACTOR, key=log_key).text == saved_text
+    assert db.run(sign_checkpoint, ACTOR, key=log_key).text == saved_text
 
 
 def run_startup_check(key):
@@ -218,7 +219,7 @@ def run_startup_check(key):
 
 def test_database_behind_or_forked_from_the_signed_checkpoint_is_rejected(database, log_key, tmp_path):
     db.run(add, ACTOR, count=5)
-    db.run(sign, ACTOR, key=log_key)
+    db.run(sign_checkpoint, ACTOR, key=log_key)
     run_startup_check(log_key)
     old_copy = db.Database(f"sqlite:///{tmp_path / 'old.db'}")  # an old copy: no entries yet
     with old_copy.write.begin() as connection:
@@ -231,7 +232,7 @@ def test_database_behind_or_forked_from_the_signed_checkpoint_is_rejected(databa
         run_startup_check(log_key)
     db.run(add, ACTOR, count=3)
     with pytest.raises(log.LogInconsistentError, match="does not match the signed checkpoint"):
-        db.run(sign, ACTOR, key=log_key)
+        db.run(sign_checkpoint, ACTOR, key=log_key)
     assert db.read(lambda s, _a: log.get_latest_checkpoint(s), ACTOR) is None
     assert verify_checkpoint(log_key.memory.read_text(), log_key.verifier).size == 5
     assert any("does not match the signed checkpoint" in str(p) for p in check(log_key).problems)
@@ -254,7 +255,7 @@ def test_log_checks_pass_during_concurrent_appends_and_signing(
 
     def append_and_sign():
         db.run(add, ACTOR)
-        db.run(sign, ACTOR, key=log_key)
+        db.run(sign_checkpoint, ACTOR, key=log_key)
 
     def interleaved(*args):
         if threading.current_thread() is checking_thread:
@@ -270,10 +271,10 @@ def test_log_checks_pass_during_concurrent_appends_and_signing(
 
 def test_signing_the_log_with_an_unknown_key_is_rejected(database, log_key, tmp_path):
     db.run(add, ACTOR)
-    db.run(sign, ACTOR, key=log_key)
+    db.run(sign_checkpoint, ACTOR, key=log_key)
     other = load_or_make_signer(tmp_path / "other" / "log.key", log_key.origin)
     with pytest.raises(log.LogInconsistentError, match="log are missing from"):
-        db.run(sign, ACTOR, key=other)
+        db.run(sign_checkpoint, ACTOR, key=other)
 
 
 @pytest.mark.parametrize(
@@ -296,7 +297,7 @@ def test_signing_the_log_with_an_unknown_key_is_rejected(database, log_key, tmp_
 def test_integrity_check_detects_tampering_with_log_tables(database, log_key, statement, problem):
     for n in range(7):
         db.run(add, make_actor(Role.counsel, at=AT + timedelta(seconds=n)), start=n)
-    db.run(sign, ACTOR, key=log_key)
+    db.run(sign_checkpoint, ACTOR, key=log_key)
     assert check(log_key) == integrity.LogCheck(7, 1, ())
     forge(database, statement)
     problems = [str(p) for p in check(log_key).problems]

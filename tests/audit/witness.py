@@ -1,20 +1,18 @@
 """A fake witness on the loopback interface that follows C2SP tlog-witness and tlog-cosignature."""
 
-import threading
 import time
 from base64 import b64decode, b64encode
 from hashlib import sha256
-from http.server import HTTPServer
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.asymmetric.mldsa import MLDSA44PrivateKey
 
 from portal.audit import merkle
 from portal.audit.signed_note import NoteError, Verifier, verify_checkpoint
-from tests.support.loopback import QuietHandler
+from tests.support.loopback import MockServer
 
 
-class FakeWitness:
+class FakeWitness(MockServer):
     """A witness server, used as a context manager.
 
     ``clock_offset`` is its clock offset in seconds. ``instead`` overrides the status and body of every response.
@@ -29,25 +27,15 @@ class FakeWitness:
         self.size, self.root, self.clock_offset, self.instead = 0, b"", 0, None
 
     def __enter__(self):
-        outer = self
-
-        class Answer(QuietHandler):
-            def do_POST(self):
-                assert self.path == "/add-checkpoint"
-                submission = self.rfile.read(int(self.headers["Content-Length"])).decode()
-                status, body = outer.instead or outer.add(submission)
-                self.send_response(status)
-                self.end_headers()
-                self.wfile.write(body.encode())
-
-        self.server = HTTPServer(("127.0.0.1", 0), Answer)
-        self.url = f"http://127.0.0.1:{self.server.server_port}"
-        threading.Thread(target=self.server.serve_forever, args=(0.01,), daemon=True).start()
+        self.url = super().__enter__().url.removesuffix("/")
         return self
 
-    def __exit__(self, *_):
-        self.server.shutdown()
-        self.server.server_close()
+    def _post(self, request, submission):
+        assert request.path == "/add-checkpoint"
+        status, body = self.instead or self.add(submission.decode())
+        request.send_response(status)
+        request.end_headers()
+        request.wfile.write(body.encode())
 
     def add(self, submission):
         """Handle an add-checkpoint request, and return the response's status and body."""

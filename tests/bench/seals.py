@@ -29,9 +29,9 @@ from tests.bench.letters import ROOT, example, pages_in
 from tests.bench.measurement import Attempts, Row, time_interleaved
 from tests.faults.coalition import open_new_portal
 from tests.support.client import submit
-from tests.support.letters.hostile_files import MEASURE, deep
 from tests.support.letters.seal_examples import render_stub_pdf
 from tests.support.rows import insert
+from tests.support.verification import MEASURE, deep
 
 WORKS = (850, 82_700)
 """Numbers of works that give letters of about 30 and 2,000 pages."""

@@ -31,9 +31,8 @@ from portal.signoffs.rounds.closing import cancel_round
 from tests.support.app import client_of
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS
-from tests.support.scenarios.mixed_signers import send_to_mixed_signers
 from tests.support.scenarios.office import LETTER
-from tests.support.scenarios.sign_on_desk import Desk
+from tests.support.scenarios.sign_on_desk import Desk, send_to_mixed_signers
 from tests.support.scenarios.unticking import FOUR, Unticking
 from tests.support.signoffs.requests import EMAIL, open_vote, send_request
 

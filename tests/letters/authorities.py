@@ -6,7 +6,6 @@ The working timestamp authority is at the path ``tsa``. Faulty ones are at the p
 import threading
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
-from http.server import ThreadingHTTPServer
 
 from asn1crypto import keys as asn1_keys
 from asn1crypto import tsp
@@ -19,7 +18,7 @@ from cryptography.x509 import ocsp
 from cryptography.x509.oid import AuthorityInformationAccessOID, ExtendedKeyUsageOID, NameOID
 from pyhanko.sign.timestamps import DummyTimeStamper
 
-from tests.support.loopback import QuietHandler
+from tests.support.loopback import MockServer
 
 SLOW = ("silent", "dripping")
 """The first never responds, and the second sends one byte at a time."""
@@ -30,6 +29,7 @@ In order: an HTML page, a rejection, a timestamp for other data, one with a bad 
 certificate is not for timestamping.
 """
 YEARS = timedelta(days=3650)
+_CRITICAL = (x509.BasicConstraints, x509.KeyUsage, x509.ExtendedKeyUsage)
 
 
 def make_x509_name(common):
@@ -41,7 +41,54 @@ def get_rsa_key(which):
     return rsa.generate_private_key(65537, 2048)
 
 
-class FakeAuthorities:
+def build_certificate(
+    name,
+    public_key,
+    issuer,
+    issuer_key,
+    *extensions,
+    is_ca=False,
+    can_sign=True,
+    start=None,
+    end=None,
+    serial=None,
+):
+    """Return a certificate that is valid for years, unless *start* or *end* is given."""
+    now, signs = datetime.now(UTC), can_sign and not is_ca
+    names, validity = map(make_x509_name, (issuer, name)), (start or now - YEARS, end or now + YEARS)
+    usage = x509.KeyUsage(signs, signs, not can_sign, False, False, is_ca, is_ca, False, False)
+    builder = x509.CertificateBuilder(*names, public_key, serial or x509.random_serial_number(), *validity)
+    for extension in (x509.BasicConstraints(is_ca, None), usage, *extensions):
+        builder = builder.add_extension(extension, critical=isinstance(extension, _CRITICAL))
+    return builder.sign(issuer_key, hashes.SHA256())
+
+
+def list_locations(crl_url, access_method, access_url):
+    """Return the extensions that name a certificate's CRL, and its OCSP responder or issuer."""
+    crl, access = map(x509.UniformResourceIdentifier, (crl_url, access_url))
+    return [
+        x509.CRLDistributionPoints([x509.DistributionPoint([crl], None, None, None)]),
+        x509.AuthorityInformationAccess([x509.AccessDescription(access_method, access)]),
+    ]
+
+
+def build_crl(issuer, key, serial_numbers):
+    """Return a current list that revokes these certificates."""
+    now = datetime.now(UTC)
+    entries = [
+        x509.RevokedCertificateBuilder(serial, now - timedelta(hours=2)).build() for serial in serial_numbers
+    ]
+    builder = (
+        x509.CertificateRevocationListBuilder(
+            make_x509_name(issuer), now - timedelta(hours=1), now + timedelta(days=7), [], entries
+        )
+        .add_extension(x509.CRLNumber(1), critical=False)
+        .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(key.public_key()), critical=False)
+    )
+    return builder.sign(key, hashes.SHA256())
+
+
+class FakeAuthorities(MockServer):
     """A context manager that serves at ``url``. ``time`` overrides the time in timestamps (None: now)."""
 
     def __init__(self):
@@ -50,85 +97,38 @@ class FakeAuthorities:
         self.requests = []
         self.closing = threading.Event()
         self.root_key = ec.generate_private_key(ec.SECP256R1())
-        self.root = self._certificate("Root for tests", self.root_key.public_key(), ca=True)
+        self.root = self._certificate("Root for tests", self.root_key.public_key(), is_ca=True)
 
     def __enter__(self):
-        outer = self
-
-        class Answer(QuietHandler):
-            def do_POST(self):
-                outer._post(self, self.rfile.read(int(self.headers["Content-Length"])))
-
-            def do_GET(self):
-                outer.requests.append(self.path)
-                send_http_response(self, "application/pkix-crl", outer.crl())
-
-        self.server = ThreadingHTTPServer(("127.0.0.1", 0), Answer)
+        super().__enter__()
         self.server.handle_error = lambda *_: None  # Ignore clients that disconnect.
-        self.server.daemon_threads = True
-        self.url = f"http://127.0.0.1:{self.server.server_port}/"
         self.stamp = self.issue("Time for tests", get_rsa_key("tsa"), usage=ExtendedKeyUsageOID.TIME_STAMPING)
         self.unfit = self.issue(
             "Mail for tests", get_rsa_key("tsa"), usage=ExtendedKeyUsageOID.EMAIL_PROTECTION
         )
-        threading.Thread(target=self.server.serve_forever, args=(0.01,), daemon=True).start()
         return self
 
-    def __exit__(self, *_):
+    def __exit__(self, *details):
         self.closing.set()
-        self.server.shutdown()
-        self.server.server_close()
+        super().__exit__(*details)
 
     # --- Certificates ---
 
     def issue(self, common, key, *, usage=None, ends=None):
         """Issue a certificate that names this server's CRL and OCSP URLs."""
-        extensions = [
-            x509.CRLDistributionPoints(
-                [x509.DistributionPoint([x509.UniformResourceIdentifier(self.url + "crl")], None, None, None)]
-            ),
-            x509.AuthorityInformationAccess(
-                [
-                    x509.AccessDescription(
-                        AuthorityInformationAccessOID.OCSP, x509.UniformResourceIdentifier(self.url + "ocsp")
-                    )
-                ]
-            ),
-        ]
+        extensions = list_locations(self.url + "crl", AuthorityInformationAccessOID.OCSP, self.url + "ocsp")
         if usage:
             extensions.append(x509.ExtendedKeyUsage([usage]))
-        return self._certificate(common, key.public_key(), *extensions, expires=ends)
+        return self._certificate(common, key.public_key(), *extensions, end=ends)
 
-    def _certificate(self, common_name, public_key, *extensions, ca=False, expires=None):
-        now = datetime.now(UTC)
-        usage = dict.fromkeys(
-            ("key_encipherment", "data_encipherment", "key_agreement", "encipher_only", "decipher_only"),
-            False,
+    def _certificate(self, name, public_key, *extensions, **options):
+        identifiers = (
+            x509.SubjectKeyIdentifier.from_public_key(public_key),
+            x509.AuthorityKeyIdentifier.from_issuer_public_key(self.root_key.public_key()),
         )
-        usage |= {
-            "digital_signature": not ca,
-            "content_commitment": not ca,
-            "key_cert_sign": ca,
-            "crl_sign": ca,
-        }
-        builder = (
-            x509.CertificateBuilder()
-            .subject_name(make_x509_name(common_name))
-            .issuer_name(make_x509_name("Root for tests"))
-            .public_key(public_key)
-            .serial_number(x509.random_serial_number())
-            .not_valid_before(now - YEARS)
-            .not_valid_after(expires or now + YEARS)
-            .add_extension(x509.BasicConstraints(ca, None), critical=True)
-            .add_extension(x509.KeyUsage(**usage), critical=True)
-            .add_extension(x509.SubjectKeyIdentifier.from_public_key(public_key), critical=False)
-            .add_extension(
-                x509.AuthorityKeyIdentifier.from_issuer_public_key(self.root_key.public_key()), critical=False
-            )
+        return build_certificate(
+            name, public_key, "Root for tests", self.root_key, *identifiers, *extensions, **options
         )
-        for extension in extensions:
-            builder = builder.add_extension(extension, critical=isinstance(extension, x509.ExtendedKeyUsage))
-        return builder.sign(self.root_key, hashes.SHA256())
 
     def p12(self, path, passphrase, *, ends=None):
         """Write a PKCS#12 file with a seal key, its certificate and the root."""
@@ -146,26 +146,11 @@ class FakeAuthorities:
     # --- Responses ---
 
     def crl(self):
-        now = datetime.now(UTC)
-        builder = (
-            x509.CertificateRevocationListBuilder()
-            .issuer_name(make_x509_name("Root for tests"))
-            .last_update(now - timedelta(hours=1))
-            .next_update(now + timedelta(days=7))
-            .add_extension(x509.CRLNumber(1), critical=False)
-            .add_extension(
-                x509.AuthorityKeyIdentifier.from_issuer_public_key(self.root_key.public_key()), critical=False
-            )
-        )
-        for serial in self.revoked:
-            revoked = (
-                x509.RevokedCertificateBuilder()
-                .serial_number(serial)
-                .revocation_date(now - timedelta(hours=2))
-                .build()
-            )
-            builder = builder.add_revoked_certificate(revoked)
-        return builder.sign(self.root_key, hashes.SHA256()).public_bytes(Encoding.DER)
+        return build_crl("Root for tests", self.root_key, self.revoked).public_bytes(Encoding.DER)
+
+    def _get(self, request):
+        self.requests.append(request.path)
+        send_http_response(request, "application/pkix-crl", self.crl())
 
     def _post(self, request, body):
         path = request.path.strip("/")

@@ -7,12 +7,12 @@ from typing import Any
 
 from portal import db
 from portal.core.permissions import Role
-from portal.evidence import service as evidence
 from portal.letters.preflight.service import check_round
 from portal.letters.record.disclosure import Effect, find_disclosures
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind
 from portal.rehearsal.scenario import submit_works_file
+from tests.support import evidence
 from tests.support.actors import make_actor
 from tests.support.app import client_of
 from tests.support.issuing import preview_record
@@ -50,18 +50,12 @@ class Campaign:
         self.add_sentence(sentence)
 
     def add_exhibit(self, title, file_name="clip.txt", **options):
-        db.run(
-            evidence.add_exhibit,
-            self.staff,
-            campaign_id=self.scenario.campaign_id,
-            title={"en": title, "ja": title},
-            captured_at=self.staff.at - timedelta(days=1),
-            data=title.encode(),
-            file_name=file_name,
-            url=f"https://video.example/{len(title)}",
-            files=self.installation.files,
-            **options,
-        )
+        content = {"title": {"en": title, "ja": title}, "data": title.encode(), "file_name": file_name}
+        source = {
+            "captured_at": self.staff.at - timedelta(days=1),
+            "url": f"https://video.example/{len(title)}",
+        }
+        evidence.add(self.scenario, self.installation.files, **content, **source, **options)
 
     def open(self, rule="2"):
         self.scenario.open(rule, deadline=self.staff.at + timedelta(days=7))

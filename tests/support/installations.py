@@ -1,4 +1,4 @@
-"""Test installations with their own directory. The keys are generated once per test run."""
+"""Test installations with their own directory, and a file store in memory."""
 
 import shutil
 import tempfile

@@ -23,10 +23,6 @@ def add(session, actor, *, count=1, kind="letters:letter:issued", subject="s", s
         log.append(session, actor, kind, f"{subject}{n}", {"n": n})
 
 
-def sign(session, actor, key):
-    return log.sign_checkpoint(session, actor, key)
-
-
 def check(key=None):
     """Run the log's integrity check and return its result."""
     return db.fetch(integrity.verify_log, key)

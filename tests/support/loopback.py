@@ -3,8 +3,9 @@
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
-from http.server import BaseHTTPRequestHandler
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from socketserver import BaseServer
+from typing import Self
 
 
 class QuietHandler(BaseHTTPRequestHandler):
@@ -23,3 +24,25 @@ def serving[Server: BaseServer](server: Server) -> Iterator[Server]:
     finally:
         server.shutdown()
         server.server_close()
+
+
+class MockServer:
+    """A context manager that serves at ``url``. A subclass answers in ``_get`` or ``_post``."""
+
+    def __enter__(self) -> Self:
+        mock = self
+
+        class Handler(QuietHandler):
+            def do_GET(self):
+                mock._get(self)
+
+            def do_POST(self):
+                mock._post(self, self.rfile.read(int(self.headers["Content-Length"])))
+
+        self._running = serving(ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+        self.server = self._running.__enter__()
+        self.url = f"http://127.0.0.1:{self.server.server_port}/"
+        return self
+
+    def __exit__(self, *details: object) -> None:
+        self._running.__exit__(*details)

@@ -38,6 +38,7 @@ from portal.members.invitations.signers import Invitee
 from portal.members.registry.service import create_member, set_association
 from portal.members.registry.validation import MemberRow
 from portal.members.seats.service import add_seat
+from portal.rehearsal.scenario import publish_working_copy
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.service import submit_signoff, withdraw_signoff
 from portal.signoffs.consents import Naming
@@ -61,7 +62,7 @@ from portal.works.submissions.summary import has_changed_since
 from tests.support.actors import make_actor
 from tests.support.arguments import make_submitted
 from tests.support.db_snapshots import fill_or_restore
-from tests.support.drafting.working_copy import load_working_copy, publish_working_copy
+from tests.support.drafting.working_copy import load_working_copy
 from tests.support.stubs import replace_function
 from tests.support.tiers import get_marker_options
 

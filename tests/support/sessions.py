@@ -19,6 +19,7 @@ from portal.identity.people.service import find_person
 from portal.identity.sessions import SessionGrant, open_session
 from portal.web.hooks import EXTENSION_KEY
 from portal.wiring.hooks import create_hooks
+from tests.support.actors import system_now
 from tests.support.client import Browser, Page, read_authenticator
 from tests.support.html_checks import ValidatingClient
 
@@ -42,9 +43,8 @@ APP_SECRET = "JBSWY3DPEHPK3PXPJBSWY3DPEHPK3PXP"
 
 def ensure_authenticator(person_id: str) -> None:
     """Enrol an authenticator app for the user, unless they already have a second factor."""
-    actor = system_actor(datetime.now(UTC))
-    if not db.read(lambda session, _actor: mfa.enrolled_factors(session, person_id).has_second_factor, actor):
-        db.run(mfa.store_totp_secret, actor, person_id=person_id, secret=APP_SECRET)
+    if not db.fetch(mfa.enrolled_factors, person_id).has_second_factor:
+        db.run(mfa.store_totp_secret, system_now(), person_id=person_id, secret=APP_SECRET)
 
 
 def next_code(email: str) -> str:

@@ -15,8 +15,14 @@ from tests.identity.sso.vendors import TENANT, Entra, Google, Keycloak, Okta, Ve
 from tests.support.sessions import AccountBrowser
 from tests.support.sso.mock_provider import ProviderFaults
 from tests.support.sso.portal import administrator, finish_flow
-from tests.support.sso.step_up import age_sessions, assert_rejected, reauthenticate, signed_in
-from tests.support.sso.world import SsoWorld, count_sign_in_rows
+from tests.support.sso.world import (
+    SsoWorld,
+    age_sessions,
+    assert_rejected,
+    count_sign_in_rows,
+    reauthenticate,
+    signed_in,
+)
 
 VENDORS = {Entra: presets.ENTRA, Google: presets.GOOGLE, Okta: presets.OKTA, Keycloak: presets.KEYCLOAK}
 

@@ -20,7 +20,7 @@ from tests.support.actors import make_anonymous_actor
 from tests.support.sessions import AccountBrowser
 from tests.support.sso.mock_provider import ProviderFaults
 from tests.support.sso.portal import finish_flow
-from tests.support.sso.step_up import (
+from tests.support.sso.world import (
     age_sessions,
     assert_rejected,
     finish_reauthentication,

@@ -6,6 +6,7 @@ from datetime import datetime
 from functools import cache
 from typing import Any
 
+from portal.audit.signed_note import Signer
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import Consent, EditionKind, ScheduledWork, Signatory, build_full_record
@@ -22,7 +23,6 @@ from tests.support.letters.seal_examples import (
     make_log_proofs,
     make_seal_facts,
 )
-from tests.support.scenarios.link_signer import Signer
 
 CONSENTS = (Consent.public, Consent.addressee, Consent.public, Consent.unnamed)
 
@@ -152,3 +152,12 @@ def get_genuine_letters() -> tuple[GenuineLetter, ...]:
         GenuineLetter(spec[0], editions, spec[1], proof)
         for spec, editions, proof in zip(LETTER_SPECS, issues, proofs, strict=True)
     )
+
+
+SUPPORTERS = make_supporters(4)
+"""Guilds 1 and 3 are public, 2 is named to the recipient only, and 4 is unnamed."""
+
+
+def build_record(members=SIGNATORIES, supporters=SUPPORTERS, **changes):
+    content = make_letter_content(len(members), has_schedule=False, exhibits=(), **changes)
+    return build_full_record(content, members, (), salt=SALT, supporters=supporters)

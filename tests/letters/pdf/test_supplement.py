@@ -8,7 +8,7 @@ from portal.letters.record.images import load_record_images
 from portal.letters.record.schema import EditionKind
 from portal.rehearsal.example_letters import DAY, SIGNED_AT, _build_example
 from portal.rehearsal.example_records import build_example_projection, load_example_images
-from tests.letters.supporters import build_record
+from tests.letters.forgeries.genuine import build_record
 from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 
 pytestmark = pytest.mark.integration

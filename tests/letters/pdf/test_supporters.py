@@ -14,7 +14,7 @@ from portal.letters.preflight.service import run_preflight
 from portal.letters.record.disclosure import Effect, find_disclosures
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind
-from tests.letters.supporters import SUPPORTERS, build_record
+from tests.letters.forgeries.genuine import SUPPORTERS, build_record
 from tests.support.letters.record_examples import SIGNATORIES
 from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 

@@ -13,9 +13,9 @@ from portal.config.settings import ROOT
 from portal.core.digest import canonical_json, digest_bytes
 from portal.letters.record.schedule import COLUMNS
 from portal.letters.seal.signer import seal_pdf
-from tests.support.letters.hostile_files import MEASURE, deep
 from tests.support.letters.seal_examples import AT, get_test_sealer, make_example_projection, render_stub_pdf
 from tests.support.tiers import SOAK
+from tests.support.verification import MEASURE, deep
 
 pytestmark = pytest.mark.integration
 

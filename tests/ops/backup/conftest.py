@@ -1,4 +1,4 @@
-"""Fixtures for backup tests: a small installation with an issued letter, and empty ones to restore to."""
+"""Make the encryption of backups cheap."""
 
 import pytest
 

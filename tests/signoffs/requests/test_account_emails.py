@@ -11,7 +11,7 @@ from portal.identity.people.emails import notify_password_changed
 from portal.identity.people.service import find_person
 from portal.signoffs.requests.codes import open_code_session
 from tests.support.actors import anonymous_actor
-from tests.support.audit.accountless import check_accountless_emails
+from tests.support.audit.closing import check_accountless_emails
 from tests.support.audit.contents import read_emails
 from tests.support.queued_mail import list_mail
 from tests.support.signoffs.requests import EMAIL, create_account, get_code, send_request, start_code_session

@@ -16,7 +16,7 @@ import json
 import os
 import re
 import tempfile
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -30,8 +30,8 @@ from flask.testing import FlaskClient
 
 from portal.__main__ import main
 from tests.support.audit import inventory, readers
-from tests.support.audit.accountless import check_accountless_emails
 from tests.support.audit.contents import Email, extract_text, normalize_text, read_emails
+from tests.support.audit.inventory import list_rows
 from tests.support.audit.wishes import PUBLIC, REACH, RECIPIENT, Wishes
 from tests.support.pdf_speedups import verify_without_sandbox
 from tests.support.tiers import SOAK
@@ -39,6 +39,7 @@ from tests.support.tiers import SOAK
 _FULL = SOAK or os.environ.get("RENSHO_AUDIT") == "full"
 _SECOND = timedelta(seconds=1)
 _AUTHENTIC = {"genuine", "superseded", "withdrawn"}
+_OPEN_PATHS = ("/sign/", "/download/", "/verify", "/letters/", "/sign-on/", "/invitation")
 
 
 def run_audit(app: Flask, wishes: Wishes, since: datetime) -> list[str]:
@@ -229,3 +230,23 @@ def _shorten(name: str) -> str:
         r"(株式|有限|合同)会社|(,? (Co|Inc|Ltda?|Limited|GmbH|\(Pty\)|[A-Z.]{2,6})\.?)+$", "", name
     ).strip()
     return short if " " in short or (not short.isascii() and len(short) >= 4) else name
+
+
+def check_accountless_emails(app: Flask, emails: Iterable[Email]) -> Iterator[str]:
+    addresses = _list_accountless_addresses()
+    link = re.compile(re.escape(app.extensions["rensho-settings"].base_url) + r"(/\S*)")
+    for mail in emails:
+        for path in link.findall(mail.body) if mail.to.lower() in addresses else ():
+            if not path.startswith(_OPEN_PATHS):
+                yield f"Needs an account: {mail} links to {path}"
+
+
+def _list_accountless_addresses() -> set[str]:
+    tables = ("person", "signature_request", "sign_on_request", "invitation")
+    known = [row.email for table in tables for row in list_rows(table)]
+    known += [row.contact_email for row in list_rows("member")]
+    known += [row.to_text for row in list_rows("delivery")]
+    seated = {row.person_id for row in list_rows("seat")}
+    accounts = [row.email for row in list_rows("person") if row.password_hash or row.id in seated]
+    accounts += [row.recipient for row in list_rows("message", template="identity/email_changed")]
+    return {email.lower() for email in known if email} - {email.lower() for email in accounts}

@@ -1,4 +1,4 @@
-"""The rows of a sealed letter in a campaign that two members joined and one declined."""
+"""The rows of a sealed letter in a campaign that two members joined and one declined, and steps on it."""
 
 import io
 import zipfile

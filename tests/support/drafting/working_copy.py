@@ -4,6 +4,7 @@ from portal import db
 from portal.drafting import working_copy
 from portal.drafting.imports.reader import import_file
 from portal.drafting.imports.service import replace_letter
+from portal.rehearsal.scenario import publish_working_copy
 
 
 def get_versions(staff, letter_id):
@@ -32,8 +33,3 @@ def edit_text(staff, letter_id, change, language="en"):
     draft = load_working_copy(staff, letter_id)[language]
     texts, versions = {language: change(draft.text)}, {language: draft.version}
     db.run(working_copy.save_texts, staff, letter_id=letter_id, texts=texts, versions=versions)
-
-
-def publish_working_copy(staff, letter_id, note):
-    versions = get_versions(staff, letter_id)
-    return db.run(working_copy.publish_revision, staff, letter_id=letter_id, versions=versions, note=note)

@@ -1,4 +1,4 @@
-"""Back up an installation, and recover it into an empty one."""
+"""Back up an installation, and recover from the backup."""
 
 from pathlib import Path
 

@@ -71,4 +71,4 @@ def confirm(scenario, entry, actor=None):
 
 
 def get_current_signoffs(scenario):
-    return db.read(lambda s, _a: current_signoffs(s, scenario.round.id, LATER), scenario.staff)
+    return db.fetch(current_signoffs, scenario.round.id, LATER)

@@ -9,10 +9,11 @@ from portal.drafting import service as drafting
 from portal.drafting.discussion import proposal_queries
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
+from portal.rehearsal.scenario import publish_working_copy
 from tests.support.app import client_of
 from tests.support.client import Page, hidden_fields
 from tests.support.drafting.word_editor import WordSimulator
-from tests.support.drafting.working_copy import load_working_copy, publish_working_copy
+from tests.support.drafting.working_copy import load_working_copy
 from tests.support.html_checks import read_text_areas
 from tests.support.scenario import SignoffScenario
 from tests.support.signing import click

@@ -1,7 +1,7 @@
 """A single sign-on test scenario: two companies, their users, a provider and a simulated browser."""
 
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
 from typing import Any
@@ -13,18 +13,22 @@ from portal import db
 from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
+from portal.identity.models import SignInSession
 from portal.identity.people.service import create_person
+from portal.identity.sessions import load_session
 from portal.identity.sso import discovery, providers
+from portal.identity.sso.errors import OidcError
 from portal.identity.sso.login import (
     AuthorizationResponse,
     complete_sso_flow,
     start_sso_link,
+    start_sso_reauthentication,
     start_sso_sign_in,
 )
 from portal.identity.sso.providers import SsoConfig
 from portal.lib.http_client import EgressPolicy
 from portal.members.invitations.answers import SsoRegistryAdapter
-from tests.support.actors import make_anonymous_actor
+from tests.support.actors import make_actor, make_anonymous_actor
 from tests.support.rows import insert
 from tests.support.sso.mock_provider import (
     CLIENT,
@@ -181,14 +185,7 @@ class SsoWorld:
 
     def signed_in(self, person_id: str, *, member: str | None = "") -> Actor:
         """Return an actor for a signed-in user with a fresh step-up proof."""
-        now = datetime.now(UTC)
-        return make_anonymous_actor(
-            now,
-            person_id=person_id,
-            member_id=self.member if member == "" else member,
-            roles=frozenset({Role.viewer}),
-            proof=StepUpProof(None, "", now),
-        )
+        return make_actor(Role.viewer, person_id=person_id, member_id=self.member if member == "" else member)
 
     def link(self, person_id: str, **more: Any):
         """Link a company account to a signed-in user."""
@@ -210,3 +207,49 @@ def mock_provider() -> Iterator[MockProvider]:
 def sso_config() -> SsoConfig:
     """The portal's single sign-on configuration."""
     return SsoConfig("http://localhost:8000", "k" * 40, EGRESS_POLICY)
+
+
+def signed_in(world: SsoWorld, person_id: str = "", *, minutes: int = 0):
+    """Return the actor and session token of a user who signed in at the provider *minutes* ago."""
+    result = world.sign_in()
+    assert result.entered is not None
+    at = datetime.now(UTC) - timedelta(minutes=minutes)
+    view = db.fetch(load_session, result.entered.token, datetime.now(UTC))
+    factors = tuple(replace(factor, at=at) for factor in view.factors)
+    actor = make_anonymous_actor(
+        person_id=person_id or view.person_id,
+        member_id=world.member,
+        roles=frozenset({Role.viewer}),
+        factors=factors,
+    )
+    return actor, result.entered.token
+
+
+def start_reauthentication(world: SsoWorld, actor, provider: str = "") -> str:
+    return start_sso_reauthentication(
+        actor, provider_id=provider or world.provider, browser=BROWSER, setup=world.setup
+    )
+
+
+def finish_reauthentication(world: SsoWorld, actor, token: str, response):
+    return world.back(response, actor=actor, token=token)
+
+
+def reauthenticate(world: SsoWorld, actor, token: str):
+    return finish_reauthentication(
+        world, actor, token, world.server.authorize(start_reauthentication(world, actor))
+    )
+
+
+def assert_rejected(reason: str, call, *given) -> None:
+    with pytest.raises(OidcError) as caught:
+        call(*given)
+    assert caught.value.reason == reason
+
+
+def age_sessions() -> None:
+    """Backdate the factors of all sessions by half an hour."""
+    old = (datetime.now(UTC) - timedelta(minutes=30)).isoformat()
+    with db.transaction() as session:
+        for row in session.scalars(sa.select(SignInSession)):
+            row.factors = [{**factor, "at": old} for factor in row.factors]
