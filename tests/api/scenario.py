@@ -6,7 +6,6 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from wsgiref.simple_server import WSGIRequestHandler, make_server
 
-import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
@@ -27,6 +26,7 @@ from tests.application import demo_after_issue
 from tests.support.actors import system_now
 from tests.support.factories import make_account
 from tests.support.loopback import QuietHandler, serving
+from tests.support.rows import query_column
 
 TABLES = {
     "member_id": "member", "invitation_id": "invitation", "campaign_id": "campaign", "exhibit_id": "exhibit",
@@ -53,11 +53,6 @@ def create_api_app(folder: Path, url: str = "") -> Flask:
     )
     db.run(open_round, actor, letter_id=revision.letter_id, rule="1", deadline=actor.at + timedelta(days=3))
     return app
-
-
-def query_column(query: str) -> list:
-    with db.get_database().read.connect() as connection:
-        return list(connection.scalars(sa.text(query)))
 
 
 def list_path_values() -> dict[str, list[str]]:

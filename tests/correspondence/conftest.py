@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.support.correspondence.issued_letter import IssuedLetterFixture, issue_or_restore
 from tests.support.installations import open_test_installation
+from tests.support.letters.issued import IssuedLetterFixture, issue_or_restore
 
 
 @pytest.fixture

@@ -28,8 +28,7 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.queries import get_roll
 from tests.support.app import client_of
-from tests.support.correspondence.issued_letter import NAMING, IssuedLetterFixture
-from tests.support.letters.issued import SILENT, issue_letter
+from tests.support.letters.issued import NAMING, SILENT, IssuedLetterFixture, issue_letter
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS

@@ -24,8 +24,8 @@ from portal.letters import service as letters
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
-from tests.support.correspondence.issued_letter import IssuedLetterFixture
 from tests.support.installations import open_test_installation
+from tests.support.letters.issued import IssuedLetterFixture
 from tests.support.scenario import AT
 from tests.support.signoffs.requests import EMAIL, send_request
 

@@ -31,8 +31,8 @@ from portal.notifications.delivery import deliver_due
 from portal.notifications.models import Message
 from portal.ops.settings import store
 from tests.support.app import client_of, create_test_app
-from tests.support.correspondence.issued_letter import IssuedLetterFixture
 from tests.support.letters.finished_pdf import read_pages
+from tests.support.letters.issued import IssuedLetterFixture
 from tests.support.microsoft import use_microsoft
 from tests.support.scenario_snapshots import run_or_restore
 

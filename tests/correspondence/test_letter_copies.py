@@ -36,8 +36,8 @@ from portal.notifications.smtp.transport import SmtpMailer
 from portal.ops.settings import store
 from tests.support.actors import system_now
 from tests.support.app import client_of
-from tests.support.correspondence.issued_letter import issue_or_restore
 from tests.support.html_checks import page, text_of
+from tests.support.letters.issued import issue_or_restore
 from tests.support.microsoft import use_microsoft
 from tests.support.notifications.queue import Backend, GraphBackend, enqueue_mail, use_backend
 from tests.support.notifications.relay import HANG_UP

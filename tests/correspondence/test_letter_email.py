@@ -41,9 +41,9 @@ from portal.ops.backup.file_refs import list_referenced_digests
 from portal.signoffs.answers.service import withdraw_signoff
 from tests.support.actors import system_now
 from tests.support.app import client_of, create_test_app
-from tests.support.correspondence.issued_letter import IssuedLetterFixture, issue_or_restore
 from tests.support.html_checks import page, text_of
 from tests.support.letters.finished_pdf import read_pages
+from tests.support.letters.issued import IssuedLetterFixture, issue_or_restore
 from tests.support.notifications.bounce_reports import make_report
 from tests.support.notifications.relay import Relay
 from tests.support.queued_mail import list_message_rows

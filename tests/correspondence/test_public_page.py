@@ -26,8 +26,8 @@ from portal.members.registry.logos import prepare_logo, set_member_logo
 from portal.rehearsal import scenario as steps
 from portal.signoffs.rounds.closing import close_round
 from tests.support.app import create_test_app
-from tests.support.correspondence.issued_letter import IssuedLetterFixture
 from tests.support.disclosure import Campaign
+from tests.support.letters.issued import IssuedLetterFixture
 from tests.support.scenario import build_scenario
 from tests.support.signoffs.rounds import rename_company
 

@@ -13,7 +13,7 @@ from portal.letters import service as letters
 from portal.letters.publishing import is_embargo_legend, suggest_time
 from tests.api.scenario import create_api_client
 from tests.support.app import client_of
-from tests.support.correspondence.issued_letter import IssuedLetterFixture
+from tests.support.letters.issued import IssuedLetterFixture
 from tests.support.signing import click
 
 LEGEND = "報道解禁：2999年1月20日"

@@ -44,9 +44,9 @@ from portal.signoffs.rounds.extension import extend_round
 from portal.signoffs.voiding.service import void_approval
 from tests.support.app import client_of, create_test_app
 from tests.support.client import submit
-from tests.support.correspondence.issued_letter import IssuedLetterFixture
 from tests.support.correspondence.rows import share_file
 from tests.support.disclosure import Campaign
+from tests.support.letters.issued import IssuedLetterFixture
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import AT, CONSENTS, DEADLINE
 from tests.support.signing import click

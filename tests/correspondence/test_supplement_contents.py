@@ -13,8 +13,8 @@ from portal.works.lists.service import replace_rows
 from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.service import submit_list
 from tests.letters.list_checks import record_check
-from tests.support.correspondence.issued_letter import IssuedLetterFixture
 from tests.support.installations import open_test_installation
+from tests.support.letters.issued import IssuedLetterFixture
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.scenario import build_scenario
 

@@ -20,8 +20,8 @@ from portal.signoffs.rounds.queries import get_roll
 from portal.status.progress import get_campaign_status
 from tests.support.app import client_of
 from tests.support.client import submit
-from tests.support.correspondence.issued_letter import IssuedLetterFixture
 from tests.support.installations import open_test_installation
+from tests.support.letters.issued import IssuedLetterFixture
 from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.rows import insert
 from tests.support.scenario import AT, DEADLINE

@@ -27,8 +27,8 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.link_holders import find_link_holders
 from portal.signoffs.requests.outdated_signers import settle_outdated_signers
 from portal.signoffs.rounds.closing import cancel_round
-from tests.support.correspondence.issued_letter import issue_or_restore
 from tests.support.factories import configure
+from tests.support.letters.issued import issue_or_restore
 from tests.support.people import KANA, RIN, change, edit, make_kana_contact, post_form
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.office import LETTER, Office

@@ -12,8 +12,8 @@ from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.rounds.closing import close_round
 from tests.support.app import client_of
 from tests.support.scenarios.office import JANE, YAMADA
-from tests.support.scenarios.unticking import FOUR
 from tests.support.sending.link_visitor import LinkVisitor
+from tests.support.sending.review_page import FOUR
 
 pytestmark = pytest.mark.integration
 

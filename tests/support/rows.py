@@ -100,3 +100,8 @@ def insert_campaign(campaign_id: str, states: Mapping[str, str], **values: Any) 
         insert(session, "campaign", id=campaign_id, addressee={"names": {"en": "X"}}, **values)
         for member_id, state in states.items():
             insert(session, "participation", campaign_id=campaign_id, member_id=member_id, state=state)
+
+
+def query_column(query: str) -> list:
+    with db.get_database().read.connect() as connection:
+        return list(connection.scalars(sa.text(query)))

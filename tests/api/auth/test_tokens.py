@@ -17,9 +17,10 @@ from portal.core.permissions import MEMBER_ROLES, POLICY, STAFF_ROLES, Permissio
 from portal.identity.people import activity
 from portal.members.seats.service import add_seat, end_seat, grant_roles
 from portal.privacy import erasure
-from tests.api.scenario import create_api_client, create_user, operation_path, query_column, token
+from tests.api.scenario import create_api_client, create_user, operation_path, token
 from tests.support.actors import make_actor, system_now
 from tests.support.app import client_of
+from tests.support.rows import query_column
 
 MEMBERS = "/api/v1/members"
 

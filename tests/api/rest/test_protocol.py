@@ -12,8 +12,9 @@ from portal.api.rest.schemas import IfMatch
 from portal.api.v1 import OPERATIONS
 from portal.core.actor import system_actor
 from portal.members.registry import service as registry
-from tests.api.scenario import brief, create_api_client, list_path_values, operation_path, query_column, token
+from tests.api.scenario import brief, create_api_client, list_path_values, operation_path, token
 from tests.support.actors import system_now
+from tests.support.rows import query_column
 
 MEMBERS, CAMPAIGNS = "/api/v1/members", "/api/v1/campaigns"
 MEMBER = {"names": {"en": "Kumo Lanterns"}, "category": "games"}

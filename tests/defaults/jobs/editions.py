@@ -12,7 +12,7 @@ from portal.letters.record.schema import EditionKind
 from tests.api.scenario import create_api_client, token
 from tests.support.app import client_of
 from tests.support.client import Page, require_status
-from tests.support.correspondence.issued_letter import issue_or_restore
+from tests.support.letters.issued import issue_or_restore
 from tests.support.rows import update
 
 TO, CC = "legal@recipient.example", "chair@competitor.example"

@@ -6,8 +6,7 @@ from tests.signoffs.views.browsing import Tab
 from tests.support.scenarios.office import ACME
 from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sessions import client_for
-from tests.support.works.list_page import WorksListPage
-from tests.support.works.sample_lists import make_works_scenario
+from tests.support.works.sample_lists import WorksListPage, make_works_scenario
 
 LIST = "작품 이름,지은이\n바람의 섬,한유나\n푸른 등불,오세진\n".encode()
 

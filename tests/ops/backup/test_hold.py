@@ -38,7 +38,7 @@ from portal.worker import make_worker
 from tests.support.actors import system_now
 from tests.support.app import client_of, create_test_app
 from tests.support.client import submit
-from tests.support.correspondence.issued_letter import issue_or_restore
+from tests.support.letters.issued import issue_or_restore
 from tests.support.queued_mail import list_mail
 
 HELD = "must wait until an administrator"

@@ -15,9 +15,8 @@ from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.rounds.reminders import list_supporters_to_remind
 from tests.support.queued_mail import read_mail
 from tests.support.scenarios.sign_on_desk import Desk
-from tests.support.scenarios.unticking import Unticking
 from tests.support.sending.link_visitor import LinkVisitor
-from tests.support.sending.review_page import read_review_form
+from tests.support.sending.review_page import Unticking, read_review_form
 
 NOVA, TIDE = "pat@nova.example", "pat@tide.example"
 

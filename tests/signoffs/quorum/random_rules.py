@@ -1,12 +1,16 @@
-"""Generate random quorum rules, rolls and votes for high-volume tests."""
+"""Generate random quorum rules, rolls and votes, for Hypothesis and for high-volume tests."""
 
 import random
 from typing import Any
+
+from hypothesis import strategies as st
 
 from portal.signoffs.quorum.evaluation import VoteChoice, Voter
 from portal.signoffs.quorum.rules import parse_rule
 
 CATEGORIES = ("animation", "music", "games")
+PERCENTAGES = ("66.6%", "50 %")
+SHARES = st.sampled_from(["1/2", "2/3", "3/4", "1/3", "1/7", "5/6", "1", *PERCENTAGES])
 
 
 def generate_leaf_condition(rng: random.Random) -> dict[str, Any]:
@@ -20,7 +24,7 @@ def generate_leaf_condition(rng: random.Random) -> dict[str, Any]:
         numerator = rng.randint(1, denominator if bound == "at_least" else denominator - 1)
         return {
             "kind": kind,
-            bound: f"{numerator}/{denominator}",
+            bound: rng.choice(PERCENTAGES) if rng.random() < 0.2 else f"{numerator}/{denominator}",
             "of": rng.choice(["roll", "answered"]),
             "by": rng.choice(["members", "weight"]),
         }
@@ -50,6 +54,9 @@ def generate_rule(rng: random.Random) -> dict[str, Any]:
             "reservations": rng.choice(["count", "hold"]),
         }
     )
+
+
+RULES = st.randoms(use_true_random=False).map(generate_rule)
 
 
 def generate_roll(rng: random.Random, max_size: int = 9) -> tuple[Voter, ...]:

@@ -15,7 +15,7 @@ from portal.signoffs.quorum.builder import (
     tree_to_rule,
 )
 from portal.signoffs.quorum.rules import parse_rule
-from tests.support.signoffs.quorum_rules import RULES
+from tests.signoffs.quorum.random_rules import RULES
 from tests.support.tiers import sample_size
 
 

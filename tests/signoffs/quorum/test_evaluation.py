@@ -20,7 +20,7 @@ from portal.signoffs.quorum.rules import (
     parse_share,
 )
 from tests.signoffs.quorum.brute_force import evaluate_by_brute_force
-from tests.support.signoffs.quorum_rules import CATEGORIES, RULES, SHARES
+from tests.signoffs.quorum.random_rules import CATEGORIES, RULES, SHARES
 from tests.support.tiers import sample_size
 
 # --- Strategies ---

@@ -12,8 +12,8 @@ from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.service import load_submission_rows
 from tests.signoffs.views.browsing import Tab, answer_questions, open_link, read_questions, sign
 from tests.support.scenarios.link_signer import get_answer, request_signer
-from tests.support.scenarios.voting_site import add_colleague
 from tests.support.signoffs.code_sessions import start_session
+from tests.support.signoffs.rounds import add_colleague
 
 pytestmark = pytest.mark.integration
 
@@ -74,7 +74,7 @@ def change_list(site, round_id, text):
 
 
 def prepared_by_colleague(site, round_id, text):
-    page = open_as(site, add_colleague(site, Role.contributor), f"/rounds/{round_id}/sign")
+    page = open_as(site, add_colleague(site.scenario, Role.contributor), f"/rounds/{round_id}/sign")
     return page.press(PREPARE, works_titles=text, naming="public"), [PREPARE]
 
 

@@ -18,7 +18,8 @@ from portal.signoffs.rounds.closing import cancel_round, close_round
 from tests.faults.clients import APPROVE
 from tests.support.client import hidden_fields
 from tests.support.drafting.discussion import store_read_confirmation
-from tests.support.scenarios.voting_site import SIGN, add_colleague, open_vote
+from tests.support.scenarios.voting_site import SIGN, open_vote
+from tests.support.signoffs.rounds import add_colleague
 
 
 def enable_two_person_rule() -> None:
@@ -78,7 +79,7 @@ def test_signing_page_shows_changes_since_revision_last_read_approved_or_request
 def test_colleague_prepares_answer_and_signatory_confirms_on_signing_page(site):
     enable_two_person_rule()
     path = f"/rounds/{open_vote(site)}/sign"
-    signatory, clerk = site.member(0), add_colleague(site, Role.contributor)
+    signatory, clerk = site.member(0), add_colleague(site.scenario, Role.contributor)
     signatory_page = site.get(signatory, path)
     assert "Approve and sign" not in signatory_page  # Signing would be rejected.
     assert "Send to signer" in signatory_page
@@ -98,10 +99,10 @@ def test_colleague_prepares_answer_and_signatory_confirms_on_signing_page(site):
 def test_signing_page_shows_non_signers_whom_to_contact(site):
     path = f"/rounds/{open_vote(site)}/sign"
     assert "Send to" not in site.get(site.member(0), path)  # there is nobody else
-    viewer_page = site.get(add_colleague(site, Role.viewer), path)
+    viewer_page = site.get(add_colleague(site.scenario, Role.viewer), path)
     assert "Signatory 0" in viewer_page
     assert "To add a signer, contact the association" in viewer_page
-    manager_page = site.get(add_colleague(site, Role.manager), path)
+    manager_page = site.get(add_colleague(site.scenario, Role.manager), path)
     assert f"/members/{site.scenario.member_ids[0]}/invite" in manager_page
 
 

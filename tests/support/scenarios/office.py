@@ -4,7 +4,6 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
-import sqlalchemy as sa
 
 from portal import db
 from portal.core.actor import Actor, system_actor
@@ -27,6 +26,7 @@ from tests.support.campaigns import change_recipient
 from tests.support.db_snapshots import fill_or_restore
 from tests.support.drafting.working_copy import edit_text
 from tests.support.factories import add_user
+from tests.support.rows import query_column
 from tests.support.scenario import start_of_minute
 
 LETTER = "# Harbour fees\n\nDear Minister,\n\nPlease keep the fees as they are.\n\nYours sincerely,"
@@ -77,7 +77,7 @@ class Office:
 
     def column(self, query):
         """Run an SQL query and return its first column."""
-        return db.read(lambda session, _actor: list(session.scalars(sa.text(query))), self.staff)
+        return query_column(query)
 
     def start_letter(self, addressee="Ministry", actor=None, **options):
         """Turn to a new letter with the text `LETTER`."""

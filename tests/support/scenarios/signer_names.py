@@ -33,9 +33,7 @@ class SignerNames:
         run_jobs(datetime.now(UTC))
 
     def sign(self, **fields):
-        return (
-            LinkVisitor(self.app).press("Approve and sign", **ANSWER, **fields).enter_code("Confirm and sign")
-        )
+        return LinkVisitor(self.app).sign(**ANSWER, **fields)
 
     def submit(self, path, field, **changes):
         """As staff, submit the page's form that has *field*, then run the jobs that follow."""

@@ -1,12 +1,10 @@
 """Read and use the company table on the Status page."""
 
-import csv
-import io
-
 import lxml.html
 
 from tests.support.client import read_form
 from tests.support.sessions import client_for
+from tests.support.table_imports import read_csv
 
 
 class Status:
@@ -50,4 +48,4 @@ class Status:
 
     def export(self):
         data = self.client.get(self.html.xpath("//a[contains(@href, 'board.csv')]/@href")[0]).data
-        return list(csv.DictReader(io.StringIO(data.decode("utf-8-sig"))))
+        return read_csv(data)

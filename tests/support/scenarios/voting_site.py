@@ -6,12 +6,10 @@ import pytest
 
 from portal import db
 from portal.campaigns.participation import list_participants
-from portal.core.permissions import Role
 from portal.sending.review import build_review, check_review
 from portal.signoffs.models import Visibility
 from portal.signoffs.rounds.terms import RoundTerms
 from tests.support.client import hidden_fields, require_status
-from tests.support.factories import add_user
 from tests.support.scenario import DEADLINE
 from tests.support.sessions import client_for
 
@@ -63,7 +61,3 @@ def open_vote(site, visibility="nothing", **options):
     invited_ids = [one.member_id for one in participants if one.state == "invited"]
     terms = {"deadline": deadline, "visibility": Visibility(visibility), "also": invited_ids}
     return site.scenario.open(**terms, **options).id
-
-
-def add_colleague(site: Site, *roles: Role):
-    return add_user(*roles, member_id=site.scenario.member_ids[0], language="en")

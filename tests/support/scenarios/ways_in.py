@@ -1,14 +1,12 @@
 """People who reach a letter by link, sign-in code, password or single sign-on, following the pages."""
 
 import re
-from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
 import time_machine
 
 from portal import db
-from portal.core.actor import StepUpProof
 from portal.identity.sso import discovery, providers
 from portal.identity.sso.providers import build_sso_config
 from portal.members.invitations.service import invite_person
@@ -16,11 +14,13 @@ from tests.support.client import read_authenticator
 from tests.support.factories import PASSWORD
 from tests.support.html_checks import ValidatingClient
 from tests.support.queued_mail import find_last
+from tests.support.scenario import SignoffScenario
 from tests.support.scenarios.office import ACME, JANE
 from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sessions import client_for, ensure_authenticator, next_code
 from tests.support.signing import SignerBrowser
-from tests.support.sso.mock_provider import CLIENT, SECRET, ProviderFaults, run_mock_provider
+from tests.support.sso.mock_provider import ProviderFaults, run_mock_provider
+from tests.support.sso.world import SsoWorld
 
 _STAFF = "sam@ha.example"
 RECORDED = "Your answer has been recorded."
@@ -106,8 +106,7 @@ class Company:
 
     @property
     def staff(self):
-        now = datetime.now(UTC)
-        return replace(self.office.staff, at=now, proof=StepUpProof(None, "", now))
+        return SignoffScenario.at(self.office.staff, datetime.now(UTC))
 
     def browse_as_staff(self):
         ensure_authenticator(self.staff.person_id)
@@ -134,18 +133,10 @@ class Company:
 
     def add_provider(self, max_age=timedelta(hours=12)):
         discovery._cache.clear()
-        self.provider_id = db.run(
-            providers.add_provider,
-            self.staff,
-            member_id=self.id,
-            setup=build_sso_config(self.app.extensions["rensho-settings"]),
-            name="Acme",
-            issuer=self.server.issuer,
-            client_id=CLIENT,
-            secret=SECRET,
-            domains=["acme.example"],
-            max_age=max_age,
-        ).id
+        world = SsoWorld(self.server, build_sso_config(self.app.extensions["rensho-settings"]))
+        self.provider_id = world.add_provider(
+            self.id, admin=self.staff, name="Acme", domains=["acme.example"], max_age=max_age
+        )
 
     def disable_provider(self):
         db.run(providers.disable_provider, self.staff, provider_id=self.provider_id)

@@ -83,4 +83,4 @@ def rename_signer(scenario, index, name):
 
 
 def add_colleague(scenario, *roles, name="Clerk"):
-    return add_user(*roles, name=name, member_id=scenario.member_ids[0], at=AT)
+    return add_user(*roles, name=name, member_id=scenario.member_ids[0], at=scenario.staff.at, language="en")

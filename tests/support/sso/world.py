@@ -29,7 +29,7 @@ from portal.identity.sso.providers import SsoConfig
 from portal.lib.http_client import EgressPolicy
 from portal.members.invitations.answers import SsoRegistryAdapter
 from tests.support.actors import make_actor, make_anonymous_actor
-from tests.support.rows import insert
+from tests.support.rows import insert, query_column
 from tests.support.sso.mock_provider import (
     CLIENT,
     SECRET,
@@ -46,13 +46,9 @@ EGRESS_POLICY = EgressPolicy(loopback=True)
 
 def count_sign_in_rows() -> dict[str, int]:
     """Return the row counts of the tables that a sign-in writes to."""
-    names = ("session", "oidc_identity", "person", "seat", "message")
-    with db.get_database().read.connect() as connection:
-        totals = {table: connection.scalar(sa.text(f"SELECT count(*) FROM {table}")) for table in names}
-        totals["accepted"] = connection.scalar(
-            sa.text("SELECT count(*) FROM invitation WHERE state = 'accepted'")
-        )
-    return totals
+    sources = {table: table for table in ("session", "oidc_identity", "person", "seat", "message")}
+    sources["accepted"] = "invitation WHERE state = 'accepted'"
+    return {name: query_column(f"SELECT count(*) FROM {source}")[0] for name, source in sources.items()}
 
 
 @dataclass
@@ -96,9 +92,9 @@ class SsoWorld:
             insert(session, "seat", id=new_id(), person_id=created.id, member_id=member, roles=["viewer"])
         return created.id
 
-    def add_provider(self, member: str | None, issuer: str = "", **changes: Any) -> str:
+    def add_provider(self, member: str | None, issuer: str = "", admin=None, **changes: Any) -> str:
         """Add a provider as an administrator and return its ID."""
-        admin = make_anonymous_actor(
+        admin = admin or make_anonymous_actor(
             roles=frozenset({Role.administrator}), proof=StepUpProof(None, "", datetime.now(UTC))
         )
         defaults = {

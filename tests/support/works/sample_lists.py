@@ -1,5 +1,6 @@
 """A test campaign with two participants, an invited member and an uninvited one, and helpers."""
 
+import io
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
@@ -13,9 +14,13 @@ from portal.core.permissions import Role
 from portal.works.claims import derivation, service
 from portal.works.dto import ListView, SubmissionView, WorkClaim
 from portal.works.fields.work import WorkKind, WorkRow
-from portal.works.lists.service import get_works_list, replace_rows
+from portal.works.lists.service import get_draft_works, get_works_list, replace_rows
+from portal.works.lists.uploads import get_upload_preview
 from portal.works.submissions.service import submit_list
 from tests.support.actors import make_actor
+from tests.support.app import client_with_new_seat
+from tests.support.client import hidden_fields, read_token, require_status, submit
+from tests.support.html_checks import page, text_of
 from tests.support.rows import insert_actors, insert_campaign
 
 AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
@@ -90,3 +95,39 @@ def list_matches(session: Session, _actor: Actor, *, campaign_id: str, member_id
     """Return the claims for which `answer_claims` accepts the member's answer, as staff see them."""
     derived = service.derive_member_claims(session, campaign_id, member_id)
     return list(service._get_member_claims(session, derived, member_id).values())
+
+
+class WorksListPage:
+    """The works list pages, as the scenario's first member uses them."""
+
+    def __init__(self, app, scenario) -> None:
+        self.scenario, self.client, self.home = (
+            scenario,
+            client_with_new_seat(app, scenario.one),
+            f"/campaigns/{scenario.campaign_id}/works",
+        )
+
+    def page_text(self, path=""):
+        return text_of(page(require_status(self.client.get(self.home + path), 200).text))
+
+    def upload(self, data: bytes, name="works.csv"):
+        return submit(self.client, f"{self.home}/upload", on=self.home, file=(io.BytesIO(data), name))
+
+    def post_preview(self, path: str, **fields):
+        preview = self.client.get(f"{self.home}/preview").text
+        hidden = {"csrf_token": read_token(preview), "shown": hidden_fields(preview)["shown"]}
+        return self.client.post(self.home + path, data=hidden | fields)
+
+    def works(self):
+        return [
+            (row.title, row.published) for row in db.read(get_draft_works, self.scenario.one, **self.scope())
+        ]
+
+    def version(self) -> str:
+        return str(self.scenario.list(self.scenario.one).version)
+
+    def scope(self):
+        return self.scenario.scope(self.scenario.one)
+
+    def preview(self):
+        return db.read(get_upload_preview, self.scenario.one, **self.scope())

@@ -6,8 +6,7 @@ import pytest
 
 from tests.support.client import submit
 from tests.support.workbooks import build_hidden_columns, build_xlsx
-from tests.support.works.list_page import WorksListPage
-from tests.support.works.sample_lists import make_works_scenario
+from tests.support.works.sample_lists import WorksListPage, make_works_scenario
 
 pytestmark = pytest.mark.variation
 

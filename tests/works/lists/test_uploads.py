@@ -24,7 +24,7 @@ from portal.works.models import Upload
 from tests.support.app import client_with_new_seat
 from tests.support.client import submit
 from tests.support.workbooks import build_xlsx
-from tests.support.works.list_page import WorksListPage
+from tests.support.works.sample_lists import WorksListPage
 
 
 @pytest.fixture
