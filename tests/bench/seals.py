@@ -18,6 +18,7 @@ from pyhanko.pdf_utils.incremental_writer import IncrementalPdfFileWriter
 from pyhanko.sign.signers import PdfSignatureMetadata, SimpleSigner, sign_pdf
 
 from portal import db
+from portal.config.settings import ROOT
 from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.letters.installation import Installation
@@ -25,7 +26,7 @@ from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.seal.signer import seal_pdf
 from portal.letters.verification import service as verification
 from portal.letters.verification.signature import PinnedCertificate, find_signatures, verify_signature
-from tests.bench.letters import ROOT, example, pages_in
+from tests.bench.letters import example, pages_in
 from tests.bench.measurement import Attempts, Row, time_interleaved
 from tests.faults.coalition import open_new_portal
 from tests.support.client import submit

@@ -13,10 +13,9 @@ from flask import Flask
 from werkzeug.datastructures import FileStorage
 from werkzeug.test import encode_multipart
 
-from portal.core.ids import new_id
 from tests.faults.coalition import SeatedUser
 from tests.support.client import hidden_fields, read_token
-from tests.support.sessions import encode_cookie, next_code, start_test_session
+from tests.support.sessions import encode_cookie, start_test_session
 
 
 def cookie_for(app: Flask, user: SeatedUser) -> str:
@@ -126,37 +125,26 @@ class Signatory:
     """A signatory who signs off repeatedly, with a new idempotency key each time."""
 
     browser: SocketClient
-    email: str
     vote: str
     fields: dict[str, str] = field(default_factory=dict)
     was_told_to_wait: bool = False
     """True if the last submission got a 503 response."""
 
-    def sign(self, key: str | None = None, code: str | None = None) -> str:
+    def sign(self, key: str, code: str | None) -> str:
         """Submit the sign-off form and return the acknowledged sign-off's ID.
 
         It needs a TOTP *code* unless one was given in the last five minutes. Raises `Unacknowledged`.
         """
         path = f"/rounds/{self.vote}/sign"
         if not self.fields:
-            page = self.browser.get(path)
-            if page.status != 200:
-                raise Unacknowledged(page)
-            self.fields = hidden_fields(page.text)
-        values, old_cookie = {**self.fields, **APPROVE, "key": key or new_id()}, self.browser.cookie
+            self.fields = hidden_fields(require_page(self.browser.get(path)))
+        values, old_cookie = {**self.fields, **APPROVE, "key": key}, self.browser.cookie
         self.was_told_to_wait = False
         response = self.browser.post(path, values | ({"code": code} if code else {}))
         self.was_told_to_wait = response.status == 503
         if code is None:  # The redirect is not followed, so drop the flash message from the cookie.
             self.browser.cookie = old_cookie
-        match = re.fullmatch(r"/signoffs/(\w+)", response.location)
-        if response.status != 303 or match is None:
-            raise Unacknowledged(response)
-        return match[1]
-
-    def prove(self) -> str:
-        """Sign with a new TOTP code, which also covers the next five minutes."""
-        return self.sign(code=next_code(self.email))
+        return read_redirect(response, r"/signoffs/(\w+)")
 
 
 def issue(staff: SocketClient, letter_id: str, code: str) -> str:
@@ -165,7 +153,18 @@ def issue(staff: SocketClient, letter_id: str, code: str) -> str:
     response = staff.get(path)
     if response.status == 200:  # Otherwise it is already issued, and the earlier response was lost.
         response = staff.post(path, {**hidden_fields(response.text), "code": code, "accept_empty_annex": "1"})
-    match = re.fullmatch(r"/issues/(\w+)", response.location)
+    return read_redirect(response, r"/issues/(\w+)")
+
+
+def require_page(response: PortalResponse) -> str:
+    if response.status != 200:
+        raise Unacknowledged(response)
+    return response.text
+
+
+def read_redirect(response: PortalResponse, pattern: str) -> str:
+    """Return the ID in the path that the response redirects to. Raises `Unacknowledged`."""
+    match = re.fullmatch(pattern, response.location)
     if response.status != 303 or match is None:
         raise Unacknowledged(response)
     return match[1]

@@ -19,14 +19,12 @@ import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
-from portal.app import create_app
-from portal.config.settings import Settings
 from portal.core.ids import new_id
 from tests.faults.clients import SocketClient
+from tests.faults.coalition import SECRET_KEY, open_new_portal
 from tests.support.programs import require_program
-from tests.support.servers import free_port, running_portal
+from tests.support.servers import running_portal
 
-SECRET: Final = "s" * 40
 WRITE_CALLS: Final = ("posix/io/rw/write", "posix/io/rw/pwrite", "posix/io/rw/ftruncate")
 SYNC_CALLS: Final = ("posix/io/sync/fsync", "posix/io/sync/fdatasync")
 ENOSPC, EIO = 28, 5
@@ -77,15 +75,8 @@ class FaultyInstallation:
 def installed(folder: Path) -> Iterator[FaultyInstallation]:
     """Create an empty installation in *folder* and make its database the current one."""
     folder.mkdir(parents=True, exist_ok=True)
-    settings = Settings(data_dir=folder, database_url=f"sqlite:///{folder / 'rensho.db'}", secret_key=SECRET)
-    app = create_app(settings)
-    database = db.get_database()
-    db.run_migrations(database)
-    try:
-        yield FaultyInstallation(folder, app, database)
-    finally:
-        db.set_database(None)
-        database.dispose()
+    with open_new_portal(folder) as app:
+        yield FaultyInstallation(folder, app, db.get_database())
 
 
 @contextmanager
@@ -93,12 +84,10 @@ def served(installation: FaultyInstallation) -> Iterator[FaultyInstallation]:
     """Run the installation's portal under libfiu."""
     libraries = Path(require_program("fiu-ctrl")).parent.parent / "lib/fiu"
     environment = {
-        "RENSHO_SECRET_KEY": SECRET, "FIU_ENABLE": "", "FIU_CTRL_FIFO": str(installation.folder.parent / "fiu"),
+        "RENSHO_SECRET_KEY": SECRET_KEY, "FIU_ENABLE": "", "FIU_CTRL_FIFO": str(installation.folder.parent / "fiu"),
         "LD_PRELOAD": f"{libraries / 'fiu_run_preload.so'} {libraries / 'fiu_posix_preload.so'}",
     }  # fmt: skip
-    with running_portal(
-        installation.folder, port=free_port(), seconds=240, workers=1, **environment
-    ) as running:
+    with running_portal(installation.folder, seconds=240, workers=1, **environment) as running:
         installation.url = running.url
         yield installation
 

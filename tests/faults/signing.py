@@ -14,7 +14,12 @@ from functools import partial
 from queue import Empty, SimpleQueue
 
 from portal.core.ids import new_id
-from tests.faults.clients import PortalResponse, SocketClient, Unacknowledged, cookie_for
+from tests.faults.clients import (
+    SocketClient,
+    cookie_for,
+    read_redirect,
+    require_page,
+)
 from tests.faults.workload import SimulatedUsers
 from tests.support.client import hidden_fields
 from tests.support.scenarios.link_signer import read_defaults
@@ -101,10 +106,10 @@ class LinkSigners(SimulatedUsers):
         codes = self.mailboxes.codes[EMAILS[index]]
         while not codes.empty():
             codes.get()
-        page = read_defaults(_require_page(browser.get(link)))
+        page = read_defaults(require_page(browser.get(link)))
         # If the lost answer closed the vote, the page no longer has the answer's fields.
         fields = self._forms.setdefault(key, page) | page | {"title": "Counsel", "task": "", "key": key}
-        fields = hidden_fields(_require_page(browser.post(link, fields | {"naming": "public"})))
+        fields = hidden_fields(require_page(browser.post(link, fields | {"naming": "public"})))
         while True:
             try:
                 code = codes.get(timeout=EMAIL_TIMEOUT)
@@ -113,9 +118,9 @@ class LinkSigners(SimulatedUsers):
             response = browser.post(f"{link}/code", fields | {"email_code": code})
             if response.status != 422 or "The code is incorrect" not in response.text:
                 break  # Otherwise it was the late code of an earlier attempt.
-        signoff_id = _read_redirect(response, r"/signoffs/(\w+)")
+        signoff_id = read_redirect(response, r"/signoffs/(\w+)")
         assert self.work.signed.setdefault(key, signoff_id) == signoff_id, "one answer has two receipts"
-        assert "Your answer has been recorded." in _require_page(browser.get(response.location))
+        assert "Your answer has been recorded." in require_page(browser.get(response.location))
         return signoff_id
 
     def _issue_letters(self) -> None:
@@ -130,11 +135,11 @@ class LinkSigners(SimulatedUsers):
         assert officer is not None
         browser = SocketClient(self.topology.url, self.topology.trust, cookie_for(self.app, officer))
         status_path, path = f"/rounds/{round_id}", f"/rounds/{round_id}/issue"
-        page = _require_page(browser.get(status_path))
+        page = require_page(browser.get(status_path))
         if f'action="{path}"' in page:  # Otherwise, the response to an earlier attempt was lost.
             response = browser.post(path, hidden_fields(page) | {"code": next_code(officer.email)})
-            _read_redirect(response, r"/rounds/(\w+)")
-            page = _require_page(browser.get(status_path))
+            read_redirect(response, r"/rounds/(\w+)")
+            page = require_page(browser.get(status_path))
         issued = re.search(r'href="/issues/(\w+)', page)
         if issued is None:  # If the request was killed while sealing, the worker finishes the letter.
             raise TimeoutError("the letter is not sealed yet")
@@ -142,17 +147,17 @@ class LinkSigners(SimulatedUsers):
 
 
 def _create_letter(staff: SocketClient, number: int) -> str:
-    fields = hidden_fields(_require_page(staff.get("/letters/new")))
+    fields = hidden_fields(require_page(staff.get("/letters/new")))
     response = staff.post("/letters/new", fields | {"addressee": "Ministry", "text": LETTER.format(number)})
-    return _read_redirect(response, r"/drafts/(\w+)/signers")
+    return read_redirect(response, r"/drafts/(\w+)/signers")
 
 
 def _save_signers(staff: SocketClient, letter_id: str) -> str:
     path = f"/drafts/{letter_id}/signers"
-    response = staff.post(path, hidden_fields(_require_page(staff.get(path))) | {"lines": SIGNERS})
+    response = staff.post(path, hidden_fields(require_page(staff.get(path))) | {"lines": SIGNERS})
     if "listed twice" in response.text:  # They were saved, and the earlier response was lost.
         return letter_id
-    return _read_redirect(response, r"/drafts/(\w+)/review")
+    return read_redirect(response, r"/drafts/(\w+)/review")
 
 
 def _send_letter(staff: SocketClient, letter_id: str) -> str:
@@ -162,18 +167,4 @@ def _send_letter(staff: SocketClient, letter_id: str) -> str:
     if response.status == 200:  # Otherwise it is already sent, and the earlier response was lost.
         fields = read_review_form(response.text)
         response = staff.post(path, fields | {"send": "1", "threshold": "unanimity"})
-    return _read_redirect(response, r"/rounds/(\w+)")
-
-
-def _require_page(response: PortalResponse) -> str:
-    if response.status != 200:
-        raise Unacknowledged(response)
-    return response.text
-
-
-def _read_redirect(response: PortalResponse, pattern: str) -> str:
-    """Return the ID in the path that the response redirects to. Raises `Unacknowledged`."""
-    match = re.fullmatch(pattern, response.location)
-    if response.status != 303 or match is None:
-        raise Unacknowledged(response)
-    return match[1]
+    return read_redirect(response, r"/rounds/(\w+)")

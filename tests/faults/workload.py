@@ -230,7 +230,7 @@ class SimulatedUsers:
             while key not in self.work.signed:
                 if signer is None:  # At first, and after a lost response, which may have held a new cookie.
                     browser = self._retry(started, partial(self.browser, number))
-                    signer = Signatory(browser, email, self.coalition.vote)
+                    signer = Signatory(browser, self.coalition.vote)
                     code = self._retry(started, partial(next_code, email))
                 acknowledged_id = self._try_once(started, partial(signer.sign, key, code))
                 if acknowledged_id is None:
