@@ -91,16 +91,12 @@ def create_api_client(app: Flask, secret: str = ""):
     return client
 
 
-@contextmanager
-def run_server(server) -> Iterator[str]:
-    """Run *server* in a thread and yield its URL."""
-    with serving(server):
-        yield f"http://localhost:{server.server_port}"
-
-
 class _QuietHandler(WSGIRequestHandler):
     log_message = QuietHandler.log_message
 
 
-def serve_app(application):
-    return run_server(make_server("127.0.0.1", 0, application, handler_class=_QuietHandler))
+@contextmanager
+def serve_app(application) -> Iterator[str]:
+    """Serve *application* in a thread and yield its URL."""
+    with serving(make_server("127.0.0.1", 0, application, handler_class=_QuietHandler)) as server:
+        yield f"http://localhost:{server.server_port}"

@@ -7,14 +7,14 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 from werkzeug.serving import make_server
 
-from tests.support.sending import review_page
+from tests.support.sending import staff_pages
 
 pytestmark = pytest.mark.browser
 
 
 @pytest.fixture
 def page(browser: Browser, office_site, office) -> Iterator[Page]:
-    review_page.open_review(office_site)
+    staff_pages.open_review(office_site)
     path = f"/drafts/{office.letter.id}/review"
     cookies = office_site.client(office.staff).get(path).request.cookies
     server = make_server("127.0.0.1", 0, office_site.app, threaded=True)

@@ -35,10 +35,10 @@ from portal.signoffs.rounds.opening import add_to_roll
 from portal.signoffs.signed_works.typed_questions import TypedWorks
 from tests.support.arguments import make_offline_entry
 from tests.support.installations import MemoryFileStore
+from tests.support.members.authority import PDF
 from tests.support.queued_mail import list_mail
 from tests.support.refusals import find_unrefused
 from tests.support.scenario import CONSENTS
-from tests.support.scenarios.offline_answers import PDF
 
 EMAIL = letter_email.LetterEmail(to=["legal@recipient.example"])
 

@@ -33,7 +33,7 @@ from tests.support.letters.issued import SILENT, issue_open_vote, list_recipient
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS
 from tests.support.scenario_snapshots import run_or_restore
-from tests.support.sending.sign_on_visitor import SignOnVisitor
+from tests.support.sending.sign_on import SignOnVisitor
 from tests.support.sessions import client_with
 from tests.support.signoffs.requests import start_code_session
 

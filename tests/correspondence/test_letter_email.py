@@ -44,7 +44,7 @@ from tests.support.app import client_of, create_test_app
 from tests.support.html_checks import page, text_of
 from tests.support.letters.finished_pdf import read_pages
 from tests.support.letters.issued import IssuedLetterFixture, issue_or_restore
-from tests.support.notifications.bounce_reports import make_report
+from tests.support.notifications.queue import make_report
 from tests.support.notifications.relay import Relay
 from tests.support.queued_mail import list_message_rows
 from tests.support.races import run_in_race

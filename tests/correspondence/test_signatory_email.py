@@ -32,8 +32,8 @@ from tests.support.app import client_of
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS
 from tests.support.scenarios.office import LETTER
-from tests.support.scenarios.sign_on_desk import Desk, send_to_mixed_signers
-from tests.support.sending.review_page import FOUR, Unticking
+from tests.support.sending.sign_on import Desk, send_to_mixed_signers
+from tests.support.sending.staff_pages import FOUR, Unticking
 from tests.support.signoffs.requests import EMAIL, open_vote, send_request
 
 TEXTS = {"en": "We meet on Monday.", "ja": "月曜日に会合を開きます。"}

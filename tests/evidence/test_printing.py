@@ -2,7 +2,7 @@
 
 from portal.evidence.printing import get_printed_details
 from portal.evidence.service import ExhibitView
-from tests.support.works.sample_lists import AT
+from tests.support.factories import AT
 
 
 def make_exhibit(prompt=None, product=None, work=None):

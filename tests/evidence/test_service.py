@@ -14,8 +14,9 @@ from portal.evidence import service as evidence
 from tests.support.app import client_with_new_seat
 from tests.support.client import submit
 from tests.support.evidence import add
+from tests.support.factories import AT
 from tests.support.html_checks import page, text_of
-from tests.support.works.sample_lists import AT, make_works_scenario
+from tests.support.works.sample_lists import make_works_scenario
 
 pytestmark = pytest.mark.both_databases
 

@@ -20,8 +20,9 @@ from portal.works.fields.work import WorkKind, WorkListing, WorkRow
 from portal.works.submissions.review import return_submission
 from tests.support.app import client_with_new_seat
 from tests.support.client import submit
+from tests.support.factories import AT
 from tests.support.html_checks import page, text_of
-from tests.support.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works_scenario, with_urls
+from tests.support.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario, with_urls
 
 SALT = WorkRow("塩の道", kind=WorkKind.film, url="https://mist.example/salt/")
 

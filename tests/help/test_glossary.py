@@ -14,11 +14,11 @@ from portal.core.permissions import Role
 from tests.support.actors import make_actor
 from tests.support.app import client_with_new_seat
 from tests.support.client import submit
-from tests.support.factories import create_association
+from tests.support.factories import AT, create_association
 from tests.support.html_checks import page, text_of
 from tests.support.rows import insert
 from tests.support.stubs import replace_function
-from tests.support.works.sample_lists import AT, make_works_scenario
+from tests.support.works.sample_lists import make_works_scenario
 
 
 def japanese_client(app, actor):

@@ -12,8 +12,8 @@ from portal.signoffs.requests.models import SignatureRequest
 from tests.support.client import hidden_fields, submit
 from tests.support.factories import configure
 from tests.support.rows import update
+from tests.support.scenarios.link_signer import sign_in
 from tests.support.sessions import client_for, client_with
-from tests.support.signoffs.code_sessions import sign_in
 from tests.support.signoffs.requests import EMAIL, open_vote, send_request
 
 

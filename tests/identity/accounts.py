@@ -18,7 +18,7 @@ from portal.notifications.models import Message
 from tests.support.actors import make_actor, system_now
 from tests.support.factories import make_account
 from tests.support.queued_mail import get_values, list_message_rows
-from tests.support.rows import update
+from tests.support.rows import update_row
 from tests.support.sessions import AccountBrowser, two_factors
 
 NEW_PASSWORD = "seven crows above the harbour"
@@ -71,7 +71,3 @@ def request_reset_link(browser: AccountBrowser, email: str = "aya@mizuki.example
     browser.post("/reset", email=email)
     run_reset_jobs()
     return list_identity_mails("reset")[-1].link
-
-
-def update_row(model: type, key: str, **values: Any) -> None:
-    update(model, model.id == key, **values)

@@ -27,13 +27,13 @@ from tests.identity.accounts import (
     make_staff_account,
     make_stepped_up_actor,
     request_reset_link,
-    update_row,
 )
 from tests.support import html_checks
 from tests.support.actors import make_actor, system_now
 from tests.support.app import create_test_app
 from tests.support.db_snapshots import fill_or_restore
 from tests.support.factories import PASSWORD, make_account
+from tests.support.rows import update_row
 from tests.support.scenario import start_of_minute
 from tests.support.sessions import AccountBrowser, next_code, restore_step_up
 

@@ -10,7 +10,7 @@ import pytest
 
 from portal.identity.mfa import totp
 from tests.journeys.journey import CODE, PASSWORD, PHONE, SIGN_LINK, enrol_authenticator
-from tests.support.drafting.word_files import make_file
+from tests.support.drafting.word_editor import make_file
 from tests.support.notifications.relay import running_mail_server
 
 pytestmark = pytest.mark.browser

@@ -21,7 +21,7 @@ from tests.journeys.realistic_letter import (
     submit_list,
 )
 from tests.support.cli import build_environment
-from tests.support.notifications.bounce_reports import make_report
+from tests.support.notifications.queue import make_report
 from tests.support.notifications.relay import Relay
 from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 

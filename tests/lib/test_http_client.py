@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 from portal.core.errors import ValidationError
 from portal.lib import http_client
 from portal.lib.http_client import EgressPolicy
-from tests.support.dns import fake_dns
+from tests.support.loopback import fake_dns
 from tests.support.tiers import PATIENCE
 
 LOOPBACK = EgressPolicy(loopback=True)

@@ -34,7 +34,7 @@ from tests.support.scenarios.link_signer import read_secrets
 from tests.support.scenarios.office import JANE, LETTER
 from tests.support.scenarios.voting_site import Site
 from tests.support.sending.link_visitor import LinkVisitor
-from tests.support.sending.review_page import enter_signers
+from tests.support.sending.staff_pages import enter_signers
 from tests.support.signing import click
 
 LINE = f"Acme Inc., Jane Smyth, {JANE}"

@@ -16,8 +16,8 @@ from portal.notifications.delivery import deliver_due
 from portal.notifications.models import MessageState
 from portal.notifications.smtp.transport import SmtpMailer
 from tests.support.actors import make_actor
-from tests.support.notifications.bounce_reports import make_report, with_date
-from tests.support.notifications.queue import AT, enqueue_mail, use_backend
+from tests.support.factories import AT
+from tests.support.notifications.queue import enqueue_mail, make_report, use_backend, with_date
 from tests.support.queued_mail import list_message_rows
 
 

@@ -20,7 +20,8 @@ from portal.notifications.mailer import PermanentMailError, TemporaryMailError
 from portal.notifications.models import MessageState
 from portal.notifications.smtp import transport
 from portal.notifications.smtp.transport import SmtpMailer
-from tests.support.notifications.queue import AT, CONTEXT, Backend, enqueue_mail, use_backend
+from tests.support.factories import AT
+from tests.support.notifications.queue import CONTEXT, Backend, enqueue_mail, use_backend
 from tests.support.queued_mail import list_message_rows
 
 

@@ -17,8 +17,8 @@ from portal.notifications.mailer import MailFailure, MailServerError, UnknownOut
 from portal.notifications.queue_status import MAX_PAUSE, get_queue_status, resume_queue
 from portal.ops.monitoring.health import _check_mail
 from portal.signoffs.requests.codes import CODE_LIFETIME
+from tests.support.factories import AT
 from tests.support.notifications.queue import (
-    AT,
     Backend,
     GraphBackend,
     add_code,

@@ -22,7 +22,8 @@ from portal.notifications import mailer, outbox
 from portal.notifications.delivery import deliver_due
 from portal.notifications.diagnostics import check_mail_server, send_test_email
 from portal.notifications.smtp import connection, oauth, transport
-from tests.support.notifications.queue import AT, add_code, add_many, after, enqueue_mail
+from tests.support.factories import AT
+from tests.support.notifications.queue import add_code, add_many, after, enqueue_mail
 from tests.support.notifications.relay import HANG_UP, write_certificate
 from tests.support.queued_mail import list_message_rows
 from tests.support.tiers import PATIENCE

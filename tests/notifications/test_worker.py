@@ -13,7 +13,8 @@ from portal.notifications.leases import has_due_message
 from portal.notifications.mailer import TemporaryMailError
 from portal.notifications.models import MessageState
 from portal.notifications.smtp.transport import SmtpMailer
-from tests.support.notifications.queue import AT, Backend, enqueue_mail, use_backend
+from tests.support.factories import AT
+from tests.support.notifications.queue import Backend, enqueue_mail, use_backend
 from tests.support.queued_mail import list_message_rows
 
 pytestmark = pytest.mark.both_databases

@@ -17,11 +17,10 @@ from portal.ops import alerts, mailbox
 from portal.ops.system.records import get_records
 from portal.worker import make_worker
 from tests.support.dovecot import PASSWORD, Dovecot
-from tests.support.notifications.bounce_reports import make_report, with_date
-from tests.support.notifications.queue import deliver_all, enter_server
+from tests.support.notifications.queue import deliver_all, enter_server, make_report, with_date
 from tests.support.ops.settings_pages import ACCOUNT, get_current
 from tests.support.scenarios.office import ACME, AOZORA, JANE, YAMADA
-from tests.support.scenarios.status_page import Status
+from tests.support.sending.staff_pages import Status
 from tests.support.servers import free_port
 
 UNCHECKED = "Bounces are not being checked"

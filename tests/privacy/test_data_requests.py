@@ -15,7 +15,7 @@ from portal.privacy.data_export import export_for_person
 from portal.signoffs.emails import notify_staff
 from tests.support.app import client_of
 from tests.support.client import submit
-from tests.support.scenarios.sign_on_desk import Desk
+from tests.support.sending.sign_on import Desk
 
 
 def find_link(client, text):

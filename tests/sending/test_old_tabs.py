@@ -10,7 +10,7 @@ from portal.signoffs.rounds.closing import cancel_round
 from tests.support.queued_mail import find_last
 from tests.support.scenarios.office import JANE
 from tests.support.sending.link_visitor import LinkVisitor
-from tests.support.sending.review_page import open_review, press
+from tests.support.sending.staff_pages import open_review, press
 
 
 def test_upload_that_was_confirmed_in_another_tab_leads_to_the_list(app, letter):

@@ -15,14 +15,14 @@ from portal.campaigns.participation import invite_members
 from portal.sending.signers import MAX_SIGNERS
 from tests.support.drafting.letters import FINISHED
 from tests.support.scenarios.office import LETTER, LINES
-from tests.support.sending.review_page import (
+from tests.support.sending.staff_pages import (
+    LetterAuthor,
     enter_signers,
     open_review,
     press,
     read_review_form,
     submit_signers,
 )
-from tests.support.sending.secretary import LetterAuthor
 
 
 def test_letter_is_sent_through_letter_signers_and_review_pages(office_site, office):

@@ -31,9 +31,8 @@ from tests.support.actors import anonymous_actor, proven_invitee
 from tests.support.factories import PASSWORD, configure
 from tests.support.queued_mail import find_last, read_mail
 from tests.support.scenarios.office import ACME, JANE, LETTER, add_second_staff
-from tests.support.scenarios.status_page import Status
 from tests.support.sending.link_visitor import LinkVisitor
-from tests.support.sending.review_page import open_review
+from tests.support.sending.staff_pages import Status, open_review
 from tests.support.signing import click
 
 KAI = "kai@acme.example"

@@ -27,8 +27,8 @@ from tests.support.factories import add_staff, configure
 from tests.support.queued_mail import read_mail
 from tests.support.rows import execute
 from tests.support.scenarios.office import ACME, AOZORA, JANE, LINES, YAMADA, Office, circulate
-from tests.support.scenarios.status_page import Status
 from tests.support.sending.link_visitor import LinkVisitor
+from tests.support.sending.staff_pages import Status
 
 
 def set_email_state(address, state):

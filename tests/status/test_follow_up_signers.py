@@ -13,7 +13,7 @@ from portal.signoffs.rounds.closing import close_round
 from tests.support.app import client_of
 from tests.support.scenarios.office import JANE, YAMADA
 from tests.support.sending.link_visitor import LinkVisitor
-from tests.support.sending.review_page import FOUR
+from tests.support.sending.staff_pages import FOUR
 
 pytestmark = pytest.mark.integration
 

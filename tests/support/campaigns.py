@@ -1,7 +1,6 @@
 """A campaign's actors, and an addressee whose address blocks differ from each other and from its fields."""
 
 from dataclasses import dataclass
-from datetime import UTC, datetime
 
 from portal import db
 from portal.campaigns import service as campaigns
@@ -9,6 +8,7 @@ from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from tests.support.actors import make_actor
+from tests.support.factories import AT
 from tests.support.rows import insert
 
 FIELDS = {
@@ -27,7 +27,6 @@ BLOCKS = {
     "ja": {"lines": ["港湾局　御中", "", "河川局　御中"], "cc": ["渡船協議会"]},
 }
 ADDRESSEE = {**FIELDS, "blocks": BLOCKS}
-AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 
 
 def with_block(language, **changes):

@@ -12,8 +12,7 @@ from portal.drafting.wizard import examples
 from portal.evidence import service as evidence
 from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
-from tests.support.factories import create_association
-from tests.support.works.sample_lists import AT
+from tests.support.factories import AT, create_association
 
 
 @pytest.fixture

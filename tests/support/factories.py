@@ -80,9 +80,11 @@ def make_account(email="aya@mizuki.example", name="水城 彩", password=PASSWOR
     return db.run(create_person, system_now(), email=email, name=name, language="en", password=password)
 
 
-def add_user(*roles: Role, name="Clerk", email="", member_id=None, at=None, **person) -> Actor:
-    """Create a user with a seat at *member_id*, or else on the staff, and return their actor at *at*."""
-    person_id = make_person(email or f"{new_id()}@example.example", name, **person).id
+def add_user(
+    *roles: Role, name="Clerk", email="", member_id=None, person_id=None, at=None, **person
+) -> Actor:
+    """Give a new user, or *person_id*, a seat at *member_id* or on the staff. Return their actor at *at*."""
+    person_id = person_id or make_person(email or f"{new_id()}@example.example", name, **person).id
     actor = make_actor(*roles, person_id=person_id, person_name=name, member_id=member_id, at=at)
     db.run(add_seat, system_actor(actor.at), person_id=person_id, member_id=member_id, roles=roles)
     return actor

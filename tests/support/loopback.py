@@ -1,11 +1,16 @@
-"""Run a mock or an application on the loopback interface, in a thread of the test's process."""
+"""Stand in for the network: serve a mock from a thread on the loopback interface, or answer name lookups."""
 
+import socket
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from socketserver import BaseServer
 from typing import Self
+
+import pytest
+
+from portal.lib import http_client
 
 
 class QuietHandler(BaseHTTPRequestHandler):
@@ -46,3 +51,19 @@ class MockServer:
 
     def __exit__(self, *details: object) -> None:
         self._running.__exit__(*details)
+
+
+def fake_dns(monkeypatch: pytest.MonkeyPatch, *addresses: str) -> list[tuple[str, int]]:
+    """Resolve every name to *addresses* and refuse all connections. Return the list of attempts."""
+    attempts: list[tuple[str, int]] = []
+
+    def lookup(host, port, **_):
+        return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (address, port)) for address in addresses]
+
+    def connect(address, timeout):
+        attempts.append(address)
+        raise ConnectionRefusedError("tests reach no network")
+
+    monkeypatch.setattr(http_client.socket, "getaddrinfo", lookup)
+    monkeypatch.setattr(http_client.socket, "create_connection", connect)
+    return attempts

@@ -32,7 +32,7 @@ from portal.lib.pdf.text import font_files, font_subsets
 from portal.lib.pdf.text.typesetter import get_typesetter
 from portal.signoffs.receipts import pdf_verification
 from tests.support.tiers import SOAK
-from tests.support.verification import verify_bytes
+from tests.support.verification import verify_without_sandbox
 
 _SANDBOX_CALLERS = ("portal.letters.verification.verifier", "portal.lib.pdf.uploads.service")
 
@@ -173,11 +173,6 @@ def real_sandbox(monkeypatch: pytest.MonkeyPatch) -> None:
     """Start a new Python for each file, as the portal does. Use it to test a sandbox's start or limits."""
     for caller in _SANDBOX_CALLERS:
         monkeypatch.setattr(f"{caller}.run_sandbox", sandbox.run_sandbox)
-
-
-def verify_without_sandbox(path: Path, **options):
-    limits = {"seconds", "megabytes", "wait_seconds", "sandbox"}
-    return verify_bytes(path.read_bytes(), **{k: v for k, v in options.items() if k not in limits})
 
 
 @pytest.fixture

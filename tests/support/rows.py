@@ -105,3 +105,7 @@ def insert_campaign(campaign_id: str, states: Mapping[str, str], **values: Any) 
 def query_column(query: str) -> list:
     with db.get_database().read.connect() as connection:
         return list(connection.scalars(sa.text(query)))
+
+
+def update_row(model: type, key: str, **values: Any) -> None:
+    update(model, model.id == key, **values)

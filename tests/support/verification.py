@@ -2,6 +2,7 @@
 
 import zlib
 from dataclasses import dataclass
+from pathlib import Path
 
 from portal.core.digest import digest_bytes
 from portal.letters.verification import service
@@ -105,12 +106,7 @@ def change_rendering(monkeypatch):
 
 def bypass_sandbox(monkeypatch):
     """Run the steps in this process, where the test's changes apply."""
-
-    def verify_file(path, *, certificate_pem, log_vkey, proof_text, register, **_limits):
-        evidence = {"certificate_pem": certificate_pem, "log_vkey": log_vkey, "proof_text": proof_text}
-        return verify_bytes(path.read_bytes(), register=register, **evidence)
-
-    monkeypatch.setattr(service, "verify_in_subprocess", verify_file)
+    monkeypatch.setattr(service, "verify_in_subprocess", verify_without_sandbox)
 
 
 def deep():
@@ -134,3 +130,8 @@ def deep():
         objects.append(b"<< /Type /Page /Parent %d 0 R /MediaBox [0 0 9 9] /Contents 2 0 R >>" % number)
     objects.append(b"<< /Type /Page /MediaBox [0 0 9 9] /Contents 2 0 R >>")
     return write_raw_pdf(objects)
+
+
+def verify_without_sandbox(path: Path, **options):
+    limits = {"seconds", "megabytes", "wait_seconds", "sandbox"}
+    return verify_bytes(path.read_bytes(), **{k: v for k, v in options.items() if k not in limits})

@@ -1,7 +1,7 @@
 """People with email addresses, a worker and a file store, for background tasks."""
 
 from dataclasses import dataclass, field
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 
 import sqlalchemy as sa
 
@@ -17,9 +17,8 @@ from portal.tasks.completion import NOTIFY_JOB
 from portal.tasks.dto import NextLink, ProgressUnit, TaskFile, TaskStep, TaskView
 from portal.tasks.runner import TaskResult, make_notify_handler, make_run_handler
 from tests.support.actors import make_actor
+from tests.support.factories import AT
 from tests.support.rows import insert_actors
-
-AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 
 
 @dataclass
@@ -68,10 +67,8 @@ class TaskScenario:
         return TaskResult(lambda _session, _actor: msg("%(n)s works exported.", n=payload["n"]), file)
 
     def messages(self) -> list[tuple]:
-        with db.get_database().readers() as session:
-            return list(
-                session.execute(sa.text("SELECT recipient, language, template, context FROM message"))
-            )
+        query = sa.text("SELECT recipient, language, template, context FROM message")
+        return db.fetch(lambda session: session.execute(query).all())
 
 
 def make_task_scenario(files: FileStore) -> TaskScenario:

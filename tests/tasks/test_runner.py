@@ -27,7 +27,8 @@ from portal.tasks.completion import finish_tracking
 from portal.tasks.dto import NextLink, TaskFile, TaskStep
 from portal.tasks.models import Task, TaskState
 from portal.tasks.runner import TaskResult
-from tests.tasks.scenario import AT, time_after
+from tests.support.factories import AT
+from tests.tasks.scenario import time_after
 
 pytestmark = pytest.mark.both_databases
 

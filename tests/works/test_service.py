@@ -42,8 +42,9 @@ from portal.works.submissions.service import (
     submit_list,
 )
 from tests.support.actors import make_actor
+from tests.support.factories import AT
 from tests.support.rows import insert
-from tests.support.works.sample_lists import AT, MIST, ROCKET, WorksScenario
+from tests.support.works.sample_lists import MIST, ROCKET, WorksScenario
 
 CSV = b"Title,Kind,Rights from\nMist,tv,2014\nRocket,tv,20x1\nSalt,film,2013\n"
 

@@ -25,9 +25,8 @@ from portal.core.permissions import Role
 from portal.jobs.models import Job
 from portal.jobs.worker import Worker
 from portal.lib.http_client import EgressPolicy
-from tests.api.scenario import run_server
 from tests.support.actors import system_now
-from tests.support.dns import fake_dns
+from tests.support.loopback import fake_dns, serving
 from tests.support.webhooks import KEY, SYSTEM, Receiver, accepts, actor_with, registered, write
 
 
@@ -242,7 +241,8 @@ def test_sample_receiver_accepts_once_and_rejects_altered_or_stale_calls(
     headers, body = deliver_new_entry(receiver)
     stale, stale_body = deliver_new_entry(receiver, minutes=6)
     sample = runpy.run_path(str(ROOT / "docs" / "webhook_receiver.py"))["receiver"]
-    with run_server(sample(secret, str(tmp_path / "seen.db"), events.append, port=0)) as url:
+    with serving(sample(secret, str(tmp_path / "seen.db"), events.append, port=0)) as server:
+        url = f"http://localhost:{server.server_port}"
         for name, call, status in (
             ("altered", (headers, body.replace(b"issued", b"erased")), 401),
             ("genuine", (headers, body), 204),

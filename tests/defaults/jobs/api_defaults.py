@@ -10,8 +10,7 @@ from portal.signoffs.rounds.queries import list_letter_rounds
 from tests.api.scenario import create_api_client, token
 from tests.support.scenarios.office import LETTER
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.review_page import open_review, press
-from tests.support.sending.secretary import LetterAuthor
+from tests.support.sending.staff_pages import LetterAuthor, open_review, press
 
 
 class _OfficeJob:

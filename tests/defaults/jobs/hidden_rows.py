@@ -12,7 +12,7 @@ from tests.api.scenario import create_api_client, token
 from tests.signoffs.views.browsing import Tab
 from tests.support.scenario import build_scenario, start_of_minute
 from tests.support.scenarios.voting_site import Site
-from tests.support.sending.review_page import submit_signers
+from tests.support.sending.staff_pages import submit_signers
 from tests.support.table_imports import import_members
 from tests.support.workbooks import build_marked_sheet
 

@@ -6,7 +6,7 @@ from portal import db
 from portal.api.v1.rounds import Opening, open_round
 from portal.campaigns.participation import ensure_joined, list_participants
 from portal.drafting.service import load_letter
-from tests.support.sending.review_page import Unticking
+from tests.support.sending.staff_pages import Unticking
 
 
 class SendWithoutUntickedCompany(Unticking):

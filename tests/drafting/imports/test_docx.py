@@ -17,8 +17,7 @@ from portal.drafting.imports.reader import import_file
 from portal.drafting.imports.symbols import decode_symbols
 from portal.drafting.tracked_requests import list_requests
 from tests.support.drafting.letters import export_to_word, to_source
-from tests.support.drafting.word_editor import read_part, repack_docx
-from tests.support.drafting.word_files import EXPORT, make_file
+from tests.support.drafting.word_editor import EXPORT, make_file, read_part, repack_docx
 
 
 def run(text, properties=""):

@@ -21,18 +21,13 @@ from portal.jobs.models import Job
 from portal.members.invitations.service import create_first_administrator
 from portal.members.seats.service import add_seat
 from portal.notifications.models import Message
-from tests.identity.accounts import (
-    NEW_PASSWORD,
-    list_identity_mails,
-    request_reset_link,
-    run_reset_jobs,
-    update_row,
-)
+from tests.identity.accounts import NEW_PASSWORD, list_identity_mails, request_reset_link, run_reset_jobs
 from tests.support import html_checks
 from tests.support.actors import make_actor, system_now
 from tests.support.app import create_test_app
 from tests.support.client import read_token
 from tests.support.factories import PASSWORD, make_account
+from tests.support.rows import update_row
 from tests.support.sessions import AccountBrowser, ensure_authenticator
 from tests.support.worker import run_worker
 

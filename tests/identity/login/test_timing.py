@@ -14,8 +14,8 @@ import pytest
 
 from portal.identity.models import Person
 from portal.identity.people import passwords
-from tests.identity.accounts import update_row
 from tests.support.factories import make_account
+from tests.support.rows import update_row
 from tests.support.sessions import AccountBrowser, ensure_authenticator
 from tests.support.tiers import SHORT_SOAK, SOAK
 

@@ -6,7 +6,6 @@ import pytest
 
 from portal import db
 from portal.letters.preflight import service as preflight
-from tests.support.rows import update
 from tests.support.scenarios.voting_site import Site
 
 
@@ -14,10 +13,6 @@ class Portal(Site):
     @property
     def installation(self):
         return self.app.extensions["rensho-installation"]
-
-    def update(self, model, row_id, **values):
-        """Store values that the entry checks reject, as an earlier release could have."""
-        update(model, model.id == row_id, **values)
 
     def open(self, rule="2/3"):
         return self.scenario.open(rule, deadline=self.scenario.staff.at + timedelta(days=7))

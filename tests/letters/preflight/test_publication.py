@@ -13,13 +13,14 @@ from portal.letters import embargo
 from portal.letters import service as letters
 from portal.letters.preflight.publication import find_publication_choice
 from tests.support.disclosure import mention
+from tests.support.rows import update_row
 
 
 def choose(portal, choice):
     """Set the questionnaire's answer, and put its sentence in place of the one about publishing names."""
     scenario = portal.scenario
     brief = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id).brief
-    portal.update(Letter, scenario.letter_id, brief={**brief, "publication": choice})
+    update_row(Letter, scenario.letter_id, brief={**brief, "publication": choice})
     texts = {
         clause.id: clause.text
         for clause in db.read(lambda session, _actor: load_current_clauses(session), scenario.staff)

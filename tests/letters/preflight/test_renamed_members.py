@@ -12,6 +12,7 @@ from portal.members.registry.validation import member_row
 from portal.signoffs.disclosure.notices import get_mention_notice, list_unconsented_mentions
 from portal.signoffs.rounds.queries import get_roll
 from tests.support.factories import make_member
+from tests.support.rows import update_row
 
 pytestmark = pytest.mark.variation
 
@@ -44,7 +45,7 @@ def test_other_name_of_unnamed_company_is_reported_and_blocks_issue(portal, chan
         rename(portal, ABSENT, NEW)
     elif change == "merged":
         duplicate = make_member("duplicate", OLD, "", "")
-        portal.update(Member, duplicate.id, left_at=scenario.staff.at)
+        update_row(Member, duplicate.id, left_at=scenario.staff.at)
         merge = Merged(member_id=duplicate.id, into_id=member_id, at=scenario.staff.at)
         db.run(lambda session, _actor: session.add(merge), scenario.staff)
     portal.open()

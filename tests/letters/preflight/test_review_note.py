@@ -10,6 +10,7 @@ from portal.drafting.working_copy import parse_working_copy
 from portal.letters.preflight.service import check_draft
 from portal.members.models import Member
 from tests.support.disclosure import mention
+from tests.support.rows import update_row
 
 pytestmark = pytest.mark.variation
 
@@ -24,7 +25,7 @@ def list_notes(portal):
 
 
 def test_one_note_lists_each_member_once_and_ignores_ordinary_words(portal):
-    portal.update(Member, portal.scenario.member_ids[2], names={"en": "Harbour Ltd"})
+    update_row(Member, portal.scenario.member_ids[2], names={"en": "Harbour Ltd"})
     mention(portal, "On the safe harbour, Company 0, Inc. (株式会社第0社), like Company 1, Inc.,")
     (note,) = list_notes(portal)
     assert note.startswith("The letter may mention “Company 0, Inc.”, “Company 1, Inc.”. ")
@@ -50,6 +51,6 @@ def test_follow_up_gets_only_the_general_checks(portal):
 
 
 def test_note_quotes_the_words_that_shorten_a_name(portal):
-    portal.update(Member, portal.scenario.member_ids[2], names={"en": "Harbour Ltd"})
+    update_row(Member, portal.scenario.member_ids[2], names={"en": "Harbour Ltd"})
     mention(portal, "Like the Harbour Board,")
     assert "“Harbour Ltd” (“Harbour”)" in list_notes(portal)[0]

@@ -16,6 +16,7 @@ from portal.members.models import Association, Member
 from portal.wiring.callbacks import skip_preflight
 from tests.support.disclosure import mention
 from tests.support.images import make_png
+from tests.support.rows import update_row
 from tests.support.scenario import DUE
 
 TALL_ADDRESS = {"en": [f"Floor {n}" for n in range(90)], "ja": [f"{n}階" for n in range(90)]}
@@ -30,13 +31,13 @@ def count_issues(portal):
 @pytest.mark.integration
 def test_an_unprintable_category_stops_the_vote_and_links_to_the_member(portal):
     member_id = portal.scenario.member_ids[2]
-    portal.update(Member, member_id, category="VTuber𠀀")
+    update_row(Member, member_id, category="VTuber𠀀")
     for page in portal.list_pages_before_the_vote():
         assert "U+20000" in page
         assert f"/members/{member_id}/edit" in page
     with pytest.raises(Conflict, match=r"U\+20000.*VTuber"):
         portal.open()
-    portal.update(Member, member_id, category="VTuber")
+    update_row(Member, member_id, category="VTuber")
     portal.open()
 
 
@@ -57,7 +58,7 @@ def test_only_a_letter_with_an_image_gets_the_reminder_that_images_are_not_searc
 
 
 def test_an_address_that_is_too_tall_stops_the_vote_and_links_to_the_settings(portal):
-    portal.update(Association, 1, address=TALL_ADDRESS)
+    update_row(Association, 1, address=TALL_ADDRESS)
     page = portal.get(portal.scenario.staff, f"/drafts/{portal.scenario.letter_id}/readiness")
     assert "not fit on one page" in page
     assert "/association/edit" in page
@@ -68,7 +69,7 @@ def test_an_address_that_is_too_tall_stops_the_vote_and_links_to_the_settings(po
 @pytest.mark.integration
 def test_layout_error_blocks_issuing_if_the_round_opened_without_preflight(portal):
     skip_preflight()
-    portal.update(Association, 1, address=TALL_ADDRESS)
+    update_row(Association, 1, address=TALL_ADDRESS)
     portal.carry()
     path = f"/rounds/{portal.scenario.round.id}"
     for actor in (portal.scenario.officers[0], portal.scenario.staff):

@@ -25,9 +25,9 @@ from portal.letters.seal.long_term import collect_letter_statuses, create_archiv
 from portal.letters.seal.signer import seal_pdf
 from portal.notifications import delivery, mailer
 from tests.letters.authorities import FakeAuthorities, get_rsa_key
-from tests.support.dns import fake_dns
 from tests.support.installations import open_test_installation
 from tests.support.letters.seal_examples import AT, get_test_sealer, make_example_projection, render_stub_pdf
+from tests.support.loopback import fake_dns
 from tests.support.verification import verify_with_new_proof
 
 BASIC = "Basic " + base64.b64encode(b"user:s3cret/@").decode()

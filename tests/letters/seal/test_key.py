@@ -16,7 +16,7 @@ from portal.letters.verification import service as verification
 from tests.letters.authorities import FakeAuthorities
 from tests.support.installations import open_test_installation
 from tests.support.scenario import AT
-from tests.support.sending.review_page import read_review_form
+from tests.support.sending.staff_pages import read_review_form
 
 
 def make_installation(tmp_path, ends) -> Installation:

@@ -31,7 +31,7 @@ from portal.members.registry.service import create_member, edit_member, load_mem
 from portal.members.registry.validation import MemberRow
 from portal.notifications.models import Message
 from portal.privacy import erasure
-from tests.support.actors import make_actor
+from tests.support.actors import make_actor, make_anonymous_actor
 from tests.support.factories import (
     AT,
     PASSWORD,
@@ -40,13 +40,7 @@ from tests.support.factories import (
     make_member,
     make_person,
 )
-from tests.support.members.invitations import (
-    accept,
-    anonymous,
-    invite,
-    read_invitation,
-    read_invitation_tokens,
-)
+from tests.support.members.invitations import accept, invite, read_invitation, read_invitation_tokens
 from tests.support.sessions import AccountBrowser, restore_step_up
 from tests.support.statements import count_statements
 
@@ -80,7 +74,7 @@ def reload(member):
 
 
 def join(token, **more):
-    db.run(join_as_contact, anonymous(), token=token, name="Aya Mizuki", title="CEO", **more)
+    db.run(join_as_contact, make_anonymous_actor(AT), token=token, name="Aya Mizuki", title="CEO", **more)
 
 
 def edit(member, **changes):
@@ -145,7 +139,9 @@ def test_invitation_is_in_the_stored_language_or_that_of_the_name(member, stored
 
 @pytest.mark.variation
 def test_joining_stores_the_language(member, token):
-    db.run(join_as_contact, replace(anonymous(), language="ja"), token=token, name="Aya", title="")
+    db.run(
+        join_as_contact, replace(make_anonymous_actor(AT), language="ja"), token=token, name="Aya", title=""
+    )
     assert reload(member).contact_language == "ja"
 
 
@@ -177,7 +173,7 @@ def test_password_account_and_sso_cannot_accept_invitation_without_roles(token):
     user, sso = make_actor(person_id=make_person(EMAIL).id, at=AT), SsoRegistryAdapter()
     with pytest.raises(Conflict):
         db.run(accept_invitation, user, token=token)
-    assert db.run(sso.invited, anonymous(), token_hash=hash_token(token)) is None
+    assert db.run(sso.invited, make_anonymous_actor(AT), token_hash=hash_token(token)) is None
     with pytest.raises(Conflict):
         db.run(sso.accept, user, token_hash=hash_token(token))
 
@@ -192,7 +188,7 @@ def test_invitation_to_a_role_is_listed_but_cannot_be_joined(member, inbox):
 
 
 def test_referred_colleague_becomes_the_contact_without_roles(member, token):
-    db.run(redirect_invitation, anonymous(), token=token, name="Ren", email="ren@mizuki.example")
+    db.run(redirect_invitation, make_anonymous_actor(AT), token=token, name="Ren", email="ren@mizuki.example")
     assert reload(member) == member
     assert db.run(invite_contacts, SYSTEM) == ()
     assert not db.run(invite_referred_colleague, SYSTEM, invitation_id=read_invitation(token).id).roles

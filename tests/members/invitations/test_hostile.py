@@ -29,16 +29,9 @@ from portal.notifications import mailer
 from portal.notifications.delivery import deliver_due
 from portal.notifications.mailer import PermanentMailError
 from portal.notifications.models import Message
-from tests.support.actors import make_actor
+from tests.support.actors import make_actor, make_anonymous_actor
 from tests.support.factories import AT, PASSWORD, give_seat, make_member, make_person
-from tests.support.members.invitations import (
-    accept,
-    anonymous,
-    invite,
-    read_invitation,
-    read_invitation_tokens,
-    staff,
-)
+from tests.support.members.invitations import accept, invite, read_invitation, read_invitation_tokens, staff
 from tests.support.members.registry import NOW
 from tests.support.sessions import AccountBrowser
 
@@ -67,8 +60,10 @@ def test_accepted_invitation_cannot_be_accepted_declined_or_redirected(mizuki, i
     accept(token)
     for respond in (
         lambda: accept(token, name="Somebody Else"),
-        lambda: db.run(decline_invitation, anonymous(), token=token, reason=""),
-        lambda: db.run(redirect_invitation, anonymous(), token=token, name="X", email="x@mizuki.example"),
+        lambda: db.run(decline_invitation, make_anonymous_actor(AT), token=token, reason=""),
+        lambda: db.run(
+            redirect_invitation, make_anonymous_actor(AT), token=token, name="X", email="x@mizuki.example"
+        ),
     ):
         with pytest.raises(Conflict):
             respond()
@@ -92,8 +87,10 @@ def test_only_one_of_concurrent_accept_decline_and_redirect_succeeds(mizuki, inb
 
     actions = (
         lambda: accept(token),
-        lambda: db.run(decline_invitation, anonymous(), token=token, reason=""),
-        lambda: db.run(redirect_invitation, anonymous(), token=token, name="X", email="x@mizuki.example"),
+        lambda: db.run(decline_invitation, make_anonymous_actor(AT), token=token, reason=""),
+        lambda: db.run(
+            redirect_invitation, make_anonymous_actor(AT), token=token, name="X", email="x@mizuki.example"
+        ),
     )
     threads = [threading.Thread(target=respond, args=(answer,)) for answer in actions]
     [thread.start() for thread in threads]
@@ -142,7 +139,7 @@ def _is_known(token):
 def test_redirected_invitation_cannot_be_accepted_and_sends_no_email(mizuki, inbox):
     invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
-    db.run(redirect_invitation, anonymous(), token=token, name="X", email="x@mizuki.example")
+    db.run(redirect_invitation, make_anonymous_actor(AT), token=token, name="X", email="x@mizuki.example")
     with pytest.raises(Conflict):
         accept(token)
     # Naming a colleague sends no email, so the form cannot be used as a relay.
@@ -260,7 +257,9 @@ def test_invitee_name_with_control_or_bidi_characters_is_rejected(mizuki, inbox,
     with pytest.raises(ValidationError):
         accept(token, name=name)
     with pytest.raises(ValidationError):
-        db.run(redirect_invitation, anonymous(), token=token, name=name, email="x@mizuki.example")
+        db.run(
+            redirect_invitation, make_anonymous_actor(AT), token=token, name=name, email="x@mizuki.example"
+        )
 
 
 @pytest.mark.variation
@@ -494,7 +493,7 @@ def test_outbox_encrypts_invitation_link_and_wipes_it_when_finished(mizuki, inbo
         deliver_due(AT)
         if end == "bounced":
             from portal.notifications import bounces
-            from tests.support.notifications.bounce_reports import make_report
+            from tests.support.notifications.queue import make_report
 
             result = bounces.process_bounces(
                 system_actor(AT), make_report(f"<{message.id}@x>", diagnostic=f"550 {link}")

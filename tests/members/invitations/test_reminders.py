@@ -39,16 +39,9 @@ from portal.members.invitations.service import (
 )
 from portal.members.seats.service import load_seat
 from portal.notifications.delivery import deliver_due
-from tests.support.actors import make_actor
+from tests.support.actors import make_actor, make_anonymous_actor
 from tests.support.factories import AT, create_association, give_seat, make_member, make_person
-from tests.support.members.invitations import (
-    accept,
-    anonymous,
-    invite,
-    read_invitation,
-    read_invitation_tokens,
-    staff,
-)
+from tests.support.members.invitations import accept, invite, read_invitation, read_invitation_tokens, staff
 
 DAY = timedelta(days=1)
 
@@ -106,7 +99,7 @@ def test_invitation_reminders_stop_when_answered_revoked_or_turned_off(mizuki, i
         if stop == "accept":
             accept(token)
         elif stop == "decline":
-            db.run(decline_invitation, anonymous(), token=token, reason="")
+            db.run(decline_invitation, make_anonymous_actor(AT), token=token, reason="")
         elif stop == "revoke":
             db.run(revoke_invitation, staff(), invitation_id=invitation.id)
         else:
@@ -180,7 +173,7 @@ def test_next_reminder_is_after_previous_one_and_before_expiry(days, hours):
 
 
 def redirect(token, email="kei@mizuki.example", name="水城 圭", **more):
-    db.run(redirect_invitation, anonymous(), token=token, name=name, email=email, **more)
+    db.run(redirect_invitation, make_anonymous_actor(AT), token=token, name=name, email=email, **more)
 
 
 def test_referred_colleague_gets_same_roles_but_unverified_authority(mizuki, inbox):
@@ -205,7 +198,7 @@ def test_referral_and_declined_invitation_tasks_can_be_dismissed(mizuki, inbox):
     first, second = invite(mizuki), invite(mizuki, email="b@mizuki.example")
     links = read_invitation_tokens(inbox)
     redirect(links[0])
-    db.run(decline_invitation, anonymous(), token=links[1], reason="no")
+    db.run(decline_invitation, make_anonymous_actor(AT), token=links[1], reason="no")
     actor = staff()
     assert {task.id for task in db.read(list_invitations_needing_action, actor)} == {
         first.id,

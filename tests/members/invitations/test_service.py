@@ -22,13 +22,12 @@ from portal.members.invitations.service import (
 from portal.members.models import INVITATION_MOVES, Invitation, InvitationState
 from portal.members.seats.service import load_seat
 from portal.notifications.models import Message
-from tests.support.actors import make_actor
+from tests.support.actors import make_actor, make_anonymous_actor
 from tests.support.factories import AT, PASSWORD, give_seat, make_member, make_person
 from tests.support.members.invitations import (
     MEMBER_ROLES,
     STAFF_ROLES,
     accept,
-    anonymous,
     invite,
     read_invitation,
     read_invitation_tokens,
@@ -44,14 +43,14 @@ def test_accepting_invitation_creates_seat_and_session(mizuki, inbox):
     assert len(token) >= 43  # 256 bits
     assert read_invitation(token) == invitation
     accepted = accept(token)
-    seat = db.read(lambda s, a: load_seat(s, accepted.seat_id), anonymous())
+    seat = db.read(lambda s, a: load_seat(s, accepted.seat_id), make_anonymous_actor(AT))
     assert (seat.roles, seat.title, seat.authority, seat.member_id) == (
         set(MEMBER_ROLES),
         {"ja": "法務部長"},
         "General Counsel",
         mizuki.id,
     )
-    view = db.read(lambda s, a: load_session(s, accepted.entered.token, AT), anonymous())
+    view = db.read(lambda s, a: load_session(s, accepted.entered.token, AT), make_anonymous_actor(AT))
     assert (view.person_name, view.seat_id, view.email) == ("水城 彩", seat.id, "aya@mizuki.example")
     assert read_invitation(token).state == "accepted"
 
@@ -59,9 +58,11 @@ def test_accepting_invitation_creates_seat_and_session(mizuki, inbox):
 @pytest.mark.variation
 def test_invitation_token_is_not_stored_in_plain_text(mizuki, inbox):
     invite(mizuki)
-    rows = db.read(lambda s, a: [*s.scalars(select(Invitation)), *s.scalars(select(Message))], anonymous())
+    rows = db.read(
+        lambda s, a: [*s.scalars(select(Invitation)), *s.scalars(select(Message))], make_anonymous_actor(AT)
+    )
     (token,) = read_invitation_tokens(inbox)
-    for row in [*rows, *db.read(lambda s, a: s.scalars(select(Message)).all(), anonymous())]:
+    for row in [*rows, *db.read(lambda s, a: s.scalars(select(Message)).all(), make_anonymous_actor(AT))]:
         assert token not in str(vars(row))
         assert token.encode() not in (getattr(row, "secret", None) or b"")
 
@@ -114,7 +115,7 @@ def test_invitation_expires_after_fourteen_days(mizuki, inbox):
     with pytest.raises(Conflict, match="expired"):
         accept(token, AT + timedelta(days=14))
     with pytest.raises(Conflict, match="expired"):
-        db.run(decline_invitation, anonymous(AT + timedelta(days=15)), token=token, reason="")
+        db.run(decline_invitation, make_anonymous_actor(AT + timedelta(days=15)), token=token, reason="")
 
 
 @pytest.mark.both_databases
@@ -139,7 +140,8 @@ def test_queued_email_with_replaced_or_revoked_link_is_not_sent(mizuki, inbox):
     db.run(resend_invitation, make_actor(*STAFF_ROLES, at=AT), invitation_id=first_invitation.id)
     db.run(revoke_invitation, make_actor(Role.case_manager, at=AT), invitation_id=second_invitation.id)
     secrets = db.read(
-        lambda s, a: [row.secret for row in s.scalars(select(Message).order_by(Message.id))], anonymous()
+        lambda s, a: [row.secret for row in s.scalars(select(Message).order_by(Message.id))],
+        make_anonymous_actor(AT),
     )
     assert [secret is None for secret in secrets] == [True, True, False]
     (token,) = read_invitation_tokens(inbox)
@@ -151,7 +153,7 @@ def test_revoked_or_declined_invitation_cannot_be_accepted(mizuki, inbox):
     first_invitation, second_invitation = invite(mizuki), invite(mizuki, email="b@mizuki.example")
     first, second = read_invitation_tokens(inbox)
     db.run(revoke_invitation, make_actor(Role.case_manager, at=AT), invitation_id=first_invitation.id)
-    db.run(decline_invitation, anonymous(), token=second, reason="Ask 山田 instead")
+    db.run(decline_invitation, make_anonymous_actor(AT), token=second, reason="Ask 山田 instead")
     for token in (first, second):
         with pytest.raises(Conflict, match="revoked"):
             accept(token)
@@ -204,7 +206,7 @@ def test_invitation_for_existing_account_requires_owner_to_sign_in(mizuki, inbox
         db.run(accept_invitation, make_actor(person_id=other.id, at=AT), token=token)
     accepted = db.run(accept_invitation, make_actor(person_id=owner.id, at=AT), token=token)
     assert (accepted.person_id, accepted.entered) == (owner.id, None)
-    assert sign_in(anonymous(), email=owner.email, password="seven crows above the harbour")
+    assert sign_in(make_anonymous_actor(AT), email=owner.email, password="seven crows above the harbour")
 
 
 def test_signed_in_user_cannot_create_account_from_anothers_invitation(mizuki, inbox):
@@ -226,7 +228,7 @@ def test_signatory_invited_by_manager_is_unverified(mizuki, inbox):
     give_seat(manager, mizuki, Role.manager)
     invite(mizuki, make_actor(Role.manager, member_id=mizuki.id, person_id=manager.id, at=AT))
     accepted = accept(read_invitation_tokens(inbox)[0])
-    seat = db.read(lambda s, a: load_seat(s, accepted.seat_id), anonymous())
+    seat = db.read(lambda s, a: load_seat(s, accepted.seat_id), make_anonymous_actor(AT))
     assert seat.unverified
     assert Role.signatory not in seat.roles
 
@@ -314,7 +316,7 @@ def test_only_newest_command_line_invitation_creates_first_administrator(databas
     with pytest.raises(Conflict):
         accept(replaced_token)
     accepted = accept(token, name="雲野 さくら")
-    seat = db.read(lambda s, a: load_seat(s, accepted.seat_id), anonymous())
+    seat = db.read(lambda s, a: load_seat(s, accepted.seat_id), make_anonymous_actor(AT))
     assert (seat.member_id, seat.roles) == (None, {Role.administrator, Role.case_manager})
     with pytest.raises(Conflict):
         db.run(create_first_administrator, system_actor(AT), email="b@alliance.example", name="B")

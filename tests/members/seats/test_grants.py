@@ -33,9 +33,9 @@ from portal.members.invitations.service import (
 from portal.members.models import Invitation, Seat
 from portal.members.seats.service import end_seat, grant_roles
 from tests.identity.mfa.authenticator import SoftwareAuthenticator
-from tests.support.actors import make_actor
+from tests.support.actors import make_actor, make_anonymous_actor
 from tests.support.factories import AT, PASSWORD, give_seat, make_member, make_person
-from tests.support.members.invitations import MEMBER_ROLES, anonymous, invite, read_invitation_tokens
+from tests.support.members.invitations import MEMBER_ROLES, invite, read_invitation_tokens
 from tests.support.sessions import (
     AccountBrowser,
     client_for,
@@ -141,7 +141,7 @@ def test_inviting_referred_colleague_requires_step_up_bound_to_colleague(mizuki,
     actor = manager_of(mizuki)
     invitation = invite(mizuki, roles=[Role.viewer])
     (token,) = read_invitation_tokens(inbox)
-    db.run(redirect_invitation, anonymous(), token=token, name="Next", email=NEXT)
+    db.run(redirect_invitation, make_anonymous_actor(AT), token=token, name="Next", email=NEXT)
     arguments = {"invitation_id": invitation.id}
     binding = step_up_binding(*get_referral_binding_parts(invitation.id, NEXT))
     wrong = step_up_binding(*get_referral_binding_parts(invitation.id, AYA))
@@ -302,7 +302,7 @@ def test_address_correction_and_referral_pages_prompt_for_step_up(manager, path,
     arguments = {"email": NEXT} if path == "address" else {}
     if path == "named":
         token = read_invitation_tokens(tmp_path / "outbox")[-1]
-        db.run(redirect_invitation, anonymous(), token=token, name="Next", email=NEXT)
+        db.run(redirect_invitation, make_anonymous_actor(AT), token=token, name="Next", email=NEXT)
     page = invitation_path if path == "named" else f"{invitation_path}/{path}"
     assert STEP_UP_FIELD in manager.get(page)
     html = manager.post(f"{invitation_path}/{path}", 401 if path == "named" else 422, page=page, **arguments)

@@ -14,7 +14,8 @@ from portal.notifications.queue_status import pause_queue
 from portal.ops.monitoring import health
 from portal.signoffs import metrics
 from tests.support.databases import stamp_revision
-from tests.support.notifications.queue import AT, enqueue_mail
+from tests.support.factories import AT
+from tests.support.notifications.queue import enqueue_mail
 from tests.support.queued_mail import list_message_rows
 from tests.support.tiers import PATIENCE
 

@@ -14,8 +14,8 @@ from portal.members.registry.validation import MemberRow
 from portal.members.seats.service import add_seat
 from portal.rehearsal.scenario import actor_for_seat
 from tests.support.drafting.letters import WITH_ONE_DOUBT
-from tests.support.sending.review_page import LINES, enter_signers
-from tests.support.sending.secretary import LetterAuthor
+from tests.support.scenarios.office import LINES
+from tests.support.sending.staff_pages import LetterAuthor, enter_signers
 
 TEXT = "Harbour Association\n12 Water Street\n\n4 May 2026\n\nRe: Fees\n\nDear Minister,\n\nPlease wait."
 COMPLETE = "4 May 2026\n\nCanal Authority\n7 Lock Street\n\nRe: Fees\n\nDear Sir,\n\nPlease wait.\n\nYours faithfully,\n\nTom Weir\nChair\n\ncc: Waterways Board"

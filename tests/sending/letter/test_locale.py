@@ -12,7 +12,7 @@ from portal.members.registry.importer import plan_import
 from portal.members.registry.validation import MemberRow
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.recipient_language import choose_recipient_language
-from tests.support.sending.review_page import enter_signers, open_review, press
+from tests.support.sending.staff_pages import enter_signers, open_review, press
 from tests.support.table_imports import import_members
 
 

@@ -30,8 +30,7 @@ from portal.signoffs.rounds.closing import cancel_round
 from tests.support.drafting.letters import FINISHED
 from tests.support.scenarios.office import JANE, LETTER, YAMADA
 from tests.support.sending.link_visitor import LinkVisitor
-from tests.support.sending.review_page import press
-from tests.support.sending.secretary import NEW, LetterAuthor
+from tests.support.sending.staff_pages import NEW, LetterAuthor, press
 from tests.support.statements import record_locks
 
 BOB = "bob@acme.example"

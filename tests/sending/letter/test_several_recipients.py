@@ -9,8 +9,7 @@ from portal.drafting.imports.addressees import detect_addressee
 from portal.drafting.imports.reader import import_text
 from tests.support.queued_mail import read_mail
 from tests.support.sending.link_visitor import LinkVisitor
-from tests.support.sending.review_page import open_review
-from tests.support.sending.secretary import LetterAuthor
+from tests.support.sending.staff_pages import LetterAuthor, open_review
 
 TEXT = "Re: Towpaths\n\nDear Ministers,\n\nPlease keep the towpaths open.\n\nYours sincerely,"
 HEAD = "Hon Ann Reed\n7 Lock Street\n\nHon Tom Weir\n2 Weir Road, Eastwick"

@@ -13,7 +13,7 @@ from portal.drafting.imports import reader, staged_pdf
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.lib.storage.pending_uploads import PendingUploadStore
 from portal.web.installation import current_temp_files
-from tests.support.sending.secretary import LetterAuthor
+from tests.support.sending.staff_pages import LetterAuthor
 
 ORIGINAL = b"%PDF with a comment"
 CLEANED = CleanedPdf(

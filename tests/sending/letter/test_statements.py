@@ -14,7 +14,7 @@ from portal.letters.preflight.service import check_statement
 from portal.letters.record.schema import Consent, ScheduledWork
 from portal.signoffs.rounds.closing import cancel_round
 from tests.support.scenarios.office import set_addressee
-from tests.support.sending.review_page import open_review
+from tests.support.sending.staff_pages import open_review
 
 
 def is_statement(office):

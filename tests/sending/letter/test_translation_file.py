@@ -13,7 +13,8 @@ from portal.drafting import working_copy
 from portal.drafting.docx.inside_address import format_copies
 from portal.members.registry.service import get_association
 from tests.support.drafting.word_editor import WordSimulator
-from tests.support.sending.review_page import LINES, enter_signers
+from tests.support.scenarios.office import LINES
+from tests.support.sending.staff_pages import enter_signers
 from tests.support.signing import click
 
 HEADS = {

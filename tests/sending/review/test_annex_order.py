@@ -8,7 +8,7 @@ from portal.campaigns import service as campaigns
 from portal.campaigns.models import Campaign
 from portal.evidence import service as evidence
 from portal.letters.record.presentation import describe_presentation
-from tests.support.sending.review_page import open_review, press
+from tests.support.sending.staff_pages import open_review, press
 
 CHECKBOX = 'name="accept_moved_annexes"'
 

@@ -14,7 +14,7 @@ from tests.support.arguments import circulation_arguments
 from tests.support.disclosure import HIDDEN
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import BOTH_LEVELS, build_scenario
-from tests.support.sending.review_page import enter_signers
+from tests.support.sending.staff_pages import enter_signers
 from tests.support.sessions import bypass_step_up
 from tests.support.signing import click
 

@@ -9,7 +9,7 @@ from portal.drafting import working_copy
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.imports.service import list_senders
 from portal.drafting.service import load_letter
-from tests.support.sending.secretary import LetterAuthor
+from tests.support.sending.staff_pages import LetterAuthor
 
 PLAIN = "Re: Locks\n\nDear Sir,\n\nPlease wait for us."
 REVISED = f"{PLAIN}†\n\n† Two yards differ.\n\nYours faithfully,\n\nOwen Hale\nChair\n\nAl Roe, Director"

@@ -25,7 +25,7 @@ from tests.support.queued_mail import read_mail
 from tests.support.scenario import make_answer
 from tests.support.scenarios.office import JANE, LETTER, YAMADA, list_rounds, revise, set_addressee
 from tests.support.sending.link_visitor import list_choices, list_signatories
-from tests.support.sending.review_page import open_review, press, read_review_form, reopen_review
+from tests.support.sending.staff_pages import open_review, press, read_review_form, reopen_review
 
 AOZORA = "new-青空"
 AGREED = {"text": True, "mandate": True, "corrections": True}

@@ -18,7 +18,7 @@ from portal.rehearsal.inputs import _read_options
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.frame import build_option_keys
 from tests.support.pdf.poppler import extract_pdf_pages
-from tests.support.sending.review_page import open_review, press
+from tests.support.sending.staff_pages import open_review, press
 
 OPTIONS = {
     "numbered": "y",

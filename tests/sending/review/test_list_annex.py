@@ -28,7 +28,7 @@ from tests.support.actors import make_actor
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.scenarios.office import list_rounds
 from tests.support.sending.link_visitor import LinkVisitor
-from tests.support.sending.review_page import open_review, press
+from tests.support.sending.staff_pages import open_review, press
 
 LINES = "ACME, Jane Smith, jane@acme.example\nDelta GmbH, Dirk Roth, dirk@delta.example"
 CITED = {**PUBLISHED_LIST, "method": "unambiguous-or-confirmed"}

@@ -8,7 +8,7 @@ from portal.core.permissions import Role
 from portal.members.registry.service import find_members_by_name, get_association
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from tests.support.factories import add_staff
-from tests.support.sending.review_page import open_review, press
+from tests.support.sending.staff_pages import open_review, press
 from tests.support.signing import click
 
 

@@ -10,7 +10,7 @@ from portal.drafting.imports.reader import import_text
 from portal.sending.drafts import create_letter
 from tests.support.app import client_of
 from tests.support.scenarios.office import LETTER, LINES
-from tests.support.sending.review_page import enter_signers
+from tests.support.sending.staff_pages import enter_signers
 from tests.support.sessions import restore_step_up
 from tests.support.signing import click
 from tests.support.statements import assert_no_statements_while_rendering

@@ -12,7 +12,7 @@ from portal.members.seats.service import add_seat
 from portal.sending.drafts import create_letter
 from tests.support.notifications.queue import enter_server
 from tests.support.scenarios.office import LETTER
-from tests.support.sending.review_page import enter_signers, open_review, press, read_review_form
+from tests.support.sending.staff_pages import enter_signers, open_review, press, read_review_form
 
 pytestmark = pytest.mark.variation
 

@@ -19,7 +19,7 @@ from portal.signoffs.countersigning.officer_names import load_officer, translate
 from portal.signoffs.rounds.frame import build_frame
 from portal.signoffs.rounds.queries import list_letter_rounds
 from tests.support.scenarios.office import LETTER
-from tests.support.sending.review_page import open_review, press
+from tests.support.sending.staff_pages import open_review, press
 
 JAPANESE_LINE = "理事長　李　三郎"
 

@@ -12,7 +12,7 @@ from portal.signoffs.models import Visibility
 from portal.signoffs.rounds.closing import cancel_round, close_due_rounds
 from portal.signoffs.rounds.extension import restrict_visibility
 from tests.support.scenarios.office import list_rounds
-from tests.support.sending.review_page import open_review, press, read_review_form, reopen_review
+from tests.support.sending.staff_pages import open_review, press, read_review_form, reopen_review
 
 pytestmark = pytest.mark.variation
 

@@ -9,7 +9,7 @@ from portal import db
 from portal.correspondence.demand_status import extract_demands
 from portal.drafting.imports.reader import import_text
 from portal.drafting.tracked_requests import list_requests, mark_demands
-from tests.support.sending.review_page import open_review, press, read_review_form
+from tests.support.sending.staff_pages import open_review, press, read_review_form
 
 LISTS = (
     "The facts:\n\n1. Fees rose on 1 May 2020. {.list}\n\n"

@@ -12,7 +12,7 @@ from portal.campaigns.models import Participation
 from portal.campaigns.participation import invite_members
 from portal.drafting import working_copy
 from portal.letters.preflight import service as preflight
-from tests.support.sending.review_page import open_review, press
+from tests.support.sending.staff_pages import open_review, press
 
 NAME = "Withdrawn Wharf Ltd"
 CHECKBOX = 'name="accept_typed_signatories"'

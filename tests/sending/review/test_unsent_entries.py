@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.support.sending.review_page import open_review, read_review_form
+from tests.support.sending.staff_pages import open_review, read_review_form
 from tests.support.signing import click
 
 pytestmark = pytest.mark.variation

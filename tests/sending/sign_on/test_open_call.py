@@ -15,7 +15,7 @@ from portal.signoffs.answers.company_names import store_signed_name
 from portal.signoffs.rounds import reminders
 from portal.signoffs.sign_on.announcements import announce_requests
 from tests.support.arguments import countersigning_arguments
-from tests.support.scenarios.sign_on_desk import Desk
+from tests.support.sending.sign_on import Desk
 from tests.support.sessions import client_for
 
 PAT = {"email": "pat@tern.example", "email_key": "pat@tern.example"}

@@ -30,7 +30,7 @@ from portal.signoffs.sign_on.supporters import list_supporters
 from tests.signoffs.views.browsing import Tab
 from tests.support.actors import anonymous_actor
 from tests.support.queued_mail import read_emails
-from tests.support.sending.sign_on_visitor import DETAILS, SignOnVisitor, open_link
+from tests.support.sending.sign_on import DETAILS, SignOnVisitor, open_link
 
 
 def list_states(office):

@@ -8,8 +8,8 @@ from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.rounds.progress import list_rounds_to_report
 from portal.signoffs.sign_on import links
 from tests.support.queued_mail import read_emails
-from tests.support.sending.review_page import open_review, press, read_review_form
-from tests.support.sending.sign_on_visitor import SignOnVisitor
+from tests.support.sending.sign_on import SignOnVisitor
+from tests.support.sending.staff_pages import open_review, press, read_review_form
 
 
 def get_link(office):

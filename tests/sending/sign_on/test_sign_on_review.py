@@ -42,7 +42,7 @@ from portal.status import exports
 from tests.support.factories import configure
 from tests.support.images import make_image
 from tests.support.queued_mail import read_mail
-from tests.support.scenarios.sign_on_desk import Desk
+from tests.support.sending.sign_on import Desk
 from tests.support.sessions import client_for
 
 

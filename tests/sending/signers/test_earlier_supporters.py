@@ -14,9 +14,9 @@ from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.rounds.reminders import list_supporters_to_remind
 from tests.support.queued_mail import read_mail
-from tests.support.scenarios.sign_on_desk import Desk
 from tests.support.sending.link_visitor import LinkVisitor
-from tests.support.sending.review_page import Unticking, read_review_form
+from tests.support.sending.sign_on import Desk
+from tests.support.sending.staff_pages import Unticking, read_review_form
 
 NOVA, TIDE = "pat@nova.example", "pat@tide.example"
 

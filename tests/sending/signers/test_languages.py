@@ -5,7 +5,7 @@ import pytest
 from portal import db
 from portal.identity.people.service import create_person
 from portal.sending.drafts import list_signers
-from tests.support.sending.review_page import enter_signers, submit_signers
+from tests.support.sending.staff_pages import enter_signers, submit_signers
 from tests.support.signing import click
 
 SHEET = """Company,Name,Email,Language

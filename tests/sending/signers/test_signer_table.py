@@ -9,7 +9,7 @@ from portal import db
 from portal.sending.drafts import list_signers
 from portal.sending.signer_table import PAGE_SIZE
 from portal.sending.signers import MAX_SIGNERS
-from tests.support.sending.secretary import LetterAuthor
+from tests.support.sending.staff_pages import LetterAuthor
 
 ACME = "Acme, Inc.; Jane Smith; jane@acme.example"
 YUHI = "Yuhi Ltd; Gen Sato; gen@yuhi.example"

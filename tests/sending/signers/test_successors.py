@@ -18,7 +18,7 @@ from tests.support.queued_mail import read_mail
 from tests.support.scenarios.office import JANE, LETTER
 from tests.support.scenarios.voting_site import Site
 from tests.support.sending.link_visitor import LinkVisitor
-from tests.support.sending.secretary import NEW
+from tests.support.sending.staff_pages import NEW
 
 pytestmark = pytest.mark.variation
 

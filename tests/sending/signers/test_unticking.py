@@ -30,9 +30,9 @@ from portal.signoffs.requests.tokens import create_links
 from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.rounds.roll import build_roll
 from tests.support.actors import make_actor
-from tests.support.scenarios.sign_on_desk import Desk
 from tests.support.sending.link_visitor import LinkVisitor
-from tests.support.sending.review_page import FOUR, Unticking
+from tests.support.sending.sign_on import Desk
+from tests.support.sending.staff_pages import FOUR, Unticking
 
 ACME = "Acme, Inc."
 NO_LONGER_ASKED = "is no longer asking your company to sign this letter"

@@ -28,7 +28,7 @@ from tests.support.arguments import make_offline_entry
 from tests.support.pdf.poppler import extract_pdf_text
 from tests.support.queued_mail import read_mail
 from tests.support.scenarios.office import JANE, revise
-from tests.support.sending import sign_on_visitor as sign_on
+from tests.support.sending import sign_on
 from tests.support.sending.link_visitor import list_choices, list_signatories
 
 SIGNERS = LetterOptions(signatories=SignatoryStyle.signers)

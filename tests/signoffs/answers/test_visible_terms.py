@@ -7,7 +7,7 @@ from tests.signoffs.views.browsing import open_link
 from tests.support.campaigns import change_recipient
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.link_signer import request_signer
-from tests.support.sending import sign_on_visitor
+from tests.support.sending import sign_on
 
 ADDRESS = "as may the recipient’s title and postal address"
 
@@ -45,7 +45,7 @@ def test_wording_without_the_recipient_mentions_only_typos(site, monkeypatch):
 
 def test_sign_on_page_shows_copies_and_correctable_details(app, office):
     change_recipient(office.staff, office.letter.campaign_id, cc=["The Daily Courier"])
-    visitor = sign_on_visitor.SignOnVisitor(app, sign_on_visitor.open_link(office))
+    visitor = sign_on.SignOnVisitor(app, sign_on.open_link(office))
     text = read_unfolded(lxml.html.fromstring(visitor.response.text))
     assert "The Daily Courier" in text
     assert ADDRESS in text

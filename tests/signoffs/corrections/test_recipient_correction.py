@@ -3,7 +3,7 @@
 from portal import db
 from tests.support.campaigns import change_recipient
 from tests.support.scenarios.corrections import HOUR, correct_address
-from tests.support.scenarios.sign_on_desk import Desk
+from tests.support.sending.sign_on import Desk
 
 
 def test_waiting_recipient_only_request_is_named_and_lapses(office_site):

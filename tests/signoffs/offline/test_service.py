@@ -40,12 +40,12 @@ from portal.signoffs.signed_works.entries import list_entries
 from portal.signoffs.tally import list_signoff_history
 from portal.works.fields.work import WorkRow
 from tests.support.installations import MemoryFileStore
+from tests.support.members.authority import PDF
 from tests.support.queued_mail import read_emails
 from tests.support.races import run_concurrently
 from tests.support.scenario import AT, CONSENTS, STRICT, make_submission
 from tests.support.scenarios.offline_answers import (
     LATER,
-    PDF,
     add_user,
     confirm,
     get_current_signoffs,

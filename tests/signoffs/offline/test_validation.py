@@ -14,8 +14,8 @@ from portal.signoffs.offline.validation import (
     validate_answer_source,
     validate_evidence_files,
 )
+from tests.support.members.authority import PDF
 from tests.support.scenario import AT
-from tests.support.scenarios.offline_answers import PDF
 
 MAIL = "From: 山田 <yamada@kaze.example>\r\nSubject: 承認\r\n\r\n承認します。\r\n"
 SOURCE = OfflineAnswerSource("山田 花子", "Head of Legal", Channel.telephone, AT + timedelta(hours=1))

@@ -34,7 +34,7 @@ from tests.support.sending.link_holders import (
     settle_endings,
 )
 from tests.support.sending.link_visitor import LinkVisitor
-from tests.support.sending.review_page import open_review, press
+from tests.support.sending.staff_pages import open_review, press
 from tests.support.signoffs.requests import start_code_session
 
 

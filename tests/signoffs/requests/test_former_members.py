@@ -27,9 +27,9 @@ from tests.support.queued_mail import read_mail
 from tests.support.scenarios.corrections import confirm, propose_recipient
 from tests.support.scenarios.link_signer import actor_at
 from tests.support.scenarios.office import ACME, JANE, OMAR, YAMADA, circulate, revise
-from tests.support.scenarios.status_page import Status
 from tests.support.sending.link_holders import add_colleague, get_token, is_live
 from tests.support.sending.link_visitor import LinkVisitor
+from tests.support.sending.staff_pages import Status
 from tests.support.sessions import client_for
 from tests.support.signoffs.requests import create_account, start_code_session
 

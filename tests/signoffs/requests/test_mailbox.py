@@ -16,9 +16,8 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureRequest
 from tests.support.factories import configure
 from tests.support.rows import insert, update
-from tests.support.scenarios.link_signer import read_secrets
+from tests.support.scenarios.link_signer import ask, read_secrets, sign_in, visitor
 from tests.support.sessions import ensure_authenticator
-from tests.support.signoffs.code_sessions import ask, sign_in, visitor
 from tests.support.signoffs.requests import (
     EMAIL,
     create_account,

@@ -22,7 +22,7 @@ from portal.signoffs.rounds.what_if import simulate_approvals
 from tests.support.factories import configure
 from tests.support.scenario import AT, make_submission
 from tests.support.scenarios.voting_site import check_before_sending, open_vote
-from tests.support.sending.review_page import read_review_form
+from tests.support.sending.staff_pages import read_review_form
 
 # --- Checks ---
 

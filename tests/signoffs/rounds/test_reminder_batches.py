@@ -13,7 +13,7 @@ from portal.signoffs.rounds import reminders
 from portal.signoffs.rounds.extension import extend_round
 from tests.bench.query_counter import count_queries
 from tests.support.queued_mail import list_mail
-from tests.support.scenarios.sign_on_desk import send_to_mixed_signers
+from tests.support.sending.sign_on import send_to_mixed_signers
 from tests.support.signoffs.requests import dismiss_requests
 
 TABLES = ("reminder", "signature_link", "invitation", "message", "log_entry")

@@ -11,8 +11,7 @@ from portal.works.formats.doubts import UNANSWERED
 from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.service import load_submission_rows
 from tests.signoffs.views.browsing import Tab, answer_questions, open_link, read_questions, sign
-from tests.support.scenarios.link_signer import get_answer, request_signer
-from tests.support.signoffs.code_sessions import start_session
+from tests.support.scenarios.link_signer import get_answer, request_signer, start_session
 from tests.support.signoffs.rounds import add_colleague
 
 pytestmark = pytest.mark.integration

@@ -11,10 +11,15 @@ from portal.signoffs.requests import service as requests
 from portal.web import code_sessions
 from tests.signoffs.views.browsing import open_link, sign
 from tests.support.scenario import create_test_campaign
-from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
+from tests.support.scenarios.link_signer import (
+    expire_sessions,
+    get_answer,
+    read_secrets,
+    request_signer,
+    start_session,
+)
 from tests.support.scenarios.voting_site import open_vote
 from tests.support.sessions import restore_step_up
-from tests.support.signoffs.code_sessions import expire_sessions, start_session
 
 RECEIPT, OTHER = "Your answer has been recorded.", "director@company.example"
 

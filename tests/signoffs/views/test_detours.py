@@ -10,8 +10,13 @@ from portal.signoffs.rounds.closing import cancel_round
 from tests.signoffs.views.browsing import open_link, sign
 from tests.support.scenario import create_test_campaign
 from tests.support.scenarios import voting_site
-from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
-from tests.support.signoffs.code_sessions import expire_sessions, start_session
+from tests.support.scenarios.link_signer import (
+    expire_sessions,
+    get_answer,
+    read_secrets,
+    request_signer,
+    start_session,
+)
 
 TYPED = {"title": "Director", "naming": "unnamed", "listing": "withheld", "corrections": None}
 

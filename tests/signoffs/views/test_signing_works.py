@@ -8,8 +8,7 @@ import pytest
 from portal import db
 from portal.works.submissions.service import load_submission_rows
 from tests.signoffs.views.browsing import answer_questions, open_link, read_questions
-from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
-from tests.support.signoffs.code_sessions import start_session
+from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer, start_session
 
 pytestmark = pytest.mark.integration
 ANSWER = {"title": "Director", "naming": "public"}

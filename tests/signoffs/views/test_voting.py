@@ -12,7 +12,7 @@ from portal.signoffs.rounds.queries import find_carried_round
 from portal.signoffs.tally import current_signoffs
 from tests.support.scenario import BOTH_LEVELS, DUE, EXAMPLE, LATER, STRICT
 from tests.support.scenarios.voting_site import SIGN, open_vote
-from tests.support.sending.review_page import read_review_form
+from tests.support.sending.staff_pages import read_review_form
 from tests.support.sessions import ensure_authenticator, restore_step_up
 
 

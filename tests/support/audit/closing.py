@@ -33,8 +33,8 @@ from tests.support.audit import inventory, readers
 from tests.support.audit.contents import Email, extract_text, normalize_text, read_emails
 from tests.support.audit.inventory import list_rows
 from tests.support.audit.wishes import PUBLIC, REACH, RECIPIENT, Wishes
-from tests.support.pdf_speedups import verify_without_sandbox
 from tests.support.tiers import SOAK
+from tests.support.verification import verify_without_sandbox
 
 _FULL = SOAK or os.environ.get("RENSHO_AUDIT") == "full"
 _SECOND = timedelta(seconds=1)

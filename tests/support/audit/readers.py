@@ -4,7 +4,6 @@ import re
 import time
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
-from datetime import UTC, datetime
 
 import lxml.html
 from flask import Flask
@@ -12,10 +11,10 @@ from flask.testing import FlaskClient
 from werkzeug.test import TestResponse
 
 from portal import db
-from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.members.seats.service import add_seat
+from tests.support.actors import system_now
 from tests.support.audit.contents import read_emails
 from tests.support.client import CODE_PATTERN, Page, get_form, read_form
 from tests.support.crawl import SimilarUrlFilter, resolve_local_url
@@ -100,9 +99,8 @@ def _submit(client: FlaskClient, page: TestResponse, name: str, value: str) -> T
 
 def enter_by_account(app: Flask, member_id: str) -> FlaskClient:
     """Give a member a new account, as staff may at any time, and sign in with it."""
-    actor = system_actor(datetime.now(UTC))
     person = make_account(f"{new_id()}@reader.example", "Robin Reader")
     ensure_authenticator(person.id)
     roles = [Role.manager, Role.contributor]
-    seat = db.run(add_seat, actor, person_id=person.id, member_id=member_id, roles=roles, title={})
+    seat = db.run(add_seat, system_now(), person_id=person.id, member_id=member_id, roles=roles, title={})
     return client_for(app, person.id, seat.id)

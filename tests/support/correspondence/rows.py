@@ -2,14 +2,14 @@
 
 import io
 import zipfile
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 
 import pytest
 from flask import Flask
 
 from portal import db
-from portal.core.actor import Actor, StepUpProof
+from portal.core.actor import Actor
 from portal.core.digest import digest_bytes
 from portal.core.ids import new_id
 from portal.core.permissions import Role
@@ -17,6 +17,7 @@ from portal.correspondence.file_sharing import set_file_shared
 from portal.letters.models import Issue
 from tests.support.actors import make_actor
 from tests.support.rows import insert, insert_actors, insert_campaign, update
+from tests.support.scenario import SignoffScenario
 
 AT = datetime(2026, 12, 1, 9, tzinfo=UTC)
 ALL_STAFF = (Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator)
@@ -70,8 +71,7 @@ class CorrespondenceFixture:
 
     def later(self, actor: Actor, **delta: float) -> Actor:
         """Return *actor* with its time advanced by *delta* and a fresh step-up proof."""
-        at = actor.at + timedelta(**delta)
-        return replace(actor, at=at, proof=StepUpProof(None, "", at))
+        return SignoffScenario.at(actor, actor.at + timedelta(**delta))
 
 
 @pytest.fixture

@@ -1,6 +1,5 @@
 """Invite the users of a member, and accept the invitations."""
 
-import itertools
 import re
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -18,10 +17,9 @@ from portal.members.invitations.service import invite_person
 from portal.notifications import mailer
 from portal.notifications.delivery import deliver_due
 from portal.notifications.inbox import read_inbox_message
-from tests.support.actors import make_actor, proven_invitee
-from tests.support.factories import AT, PASSWORD, create_association, make_member, make_person
+from tests.support.actors import make_anonymous_actor, proven_invitee
+from tests.support.factories import AT, PASSWORD, add_user, create_association, make_member
 
-_NUMBERS = itertools.count()
 STAFF_ROLES = (Role.case_manager, Role.administrator)
 MEMBER_ROLES = [Role.viewer, Role.contributor, Role.signatory, Role.manager]
 
@@ -34,9 +32,7 @@ def mizuki(database, inbox):
 
 
 def staff():
-    return make_actor(
-        *STAFF_ROLES, person_id=make_person(f"staff{next(_NUMBERS)}@alliance.example").id, at=AT
-    )
+    return add_user(*STAFF_ROLES, at=AT)
 
 
 def invite(member, actor=None, email="aya@mizuki.example", roles=MEMBER_ROLES, **more):
@@ -51,17 +47,13 @@ def invite(member, actor=None, email="aya@mizuki.example", roles=MEMBER_ROLES, *
     )
 
 
-def anonymous(at=AT):
-    return replace(make_actor(at=at), person_id=None)
-
-
 def accept(token, at=AT, **more):
     details = {"name": "水城 彩", "password": PASSWORD, **more}
-    return db.run(accept_invitation, anonymous(at), token=token, **details)
+    return db.run(accept_invitation, make_anonymous_actor(at), token=token, **details)
 
 
 def read_invitation(token):
-    return db.read(answers.read_invitation, anonymous(), token=token)
+    return db.read(answers.read_invitation, make_anonymous_actor(AT), token=token)
 
 
 def read_invitation_tokens(folder: Path) -> list[str]:

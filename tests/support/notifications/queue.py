@@ -1,7 +1,8 @@
-"""Queue emails, and deliver them to a fake backend or a local server."""
+"""Queue emails, deliver them to a fake backend or a local server, and build their bounces."""
 
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from email.utils import format_datetime
 from types import SimpleNamespace
 
 import sqlalchemy as sa
@@ -12,9 +13,9 @@ from portal.notifications import mailer, outbox
 from portal.notifications.delivery import can_deliver, deliver_due
 from portal.notifications.models import Message, MessageState
 from portal.ops.settings import store
+from tests.support.factories import AT
 from tests.support.rows import execute
 
-AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 CONTEXT = {
     "name": "水城 彩",
     "member_names": {"en": "Mizuki Music Publishing Inc.", "ja": "水城音楽出版株式会社"},
@@ -24,6 +25,36 @@ CONTEXT = {
     "expires_at": "2026-12-04T09:00:00+00:00",
 }
 MAIL = SimpleNamespace(base_url="https://portal.association.example", timezone="Asia/Tokyo")
+REPORT = """From: MAILER-DAEMON@relay.example
+To: portal@alliance.example
+Subject: Undelivered Mail Returned to Sender
+MIME-Version: 1.0
+Content-Type: multipart/report; report-type=delivery-status; boundary="b1"
+
+--b1
+Content-Type: text/plain
+
+I am sorry.
+--b1
+Content-Type: message/delivery-status
+
+Reporting-MTA: dns; relay.example
+
+Original-Recipient: rfc822;{to}
+Final-Recipient: rfc822; {to}
+Action: {action}
+Status: 5.1.1
+Diagnostic-Code: smtp; {diagnostic}
+
+--b1
+Content-Type: text/rfc822-headers
+
+Message-ID: {name}
+To: {to}
+Subject: invitation
+
+--b1--
+"""
 
 
 def after(**delta):
@@ -98,3 +129,16 @@ def enter_server(app, port, **values):
 def deliver_all(at):
     while can_deliver(system_actor(at)):
         deliver_due(at)
+
+
+def make_report(
+    name="<none@alliance.example>",
+    to="aya@mizuki.example",
+    action="failed",
+    diagnostic="550 5.1.1 no such user",
+):
+    return REPORT.format(name=name, to=to, action=action, diagnostic=diagnostic).encode()
+
+
+def with_date(data, at):
+    return f"Date: {format_datetime(at)}\n".encode() + data

@@ -1,21 +1,26 @@
-"""A signer without an account, who opens a personal link."""
+"""A signer without an account, who opens a personal link or signs in with an emailed code."""
 
 import re
-from datetime import timedelta
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from flask_login import login_user
 
 from portal import db
+from portal.identity.models import SignInSession
 from portal.notifications import mailer
 from portal.notifications.models import Message
 from portal.signoffs import service as signoffs
 from portal.signoffs.models import Visibility
+from portal.signoffs.requests import mailbox
 from portal.web.context import current_actor
 from portal.wiring.current_user import load_user
 from portal.works.submissions.latest import get_latest_submission
+from tests.support.actors import anonymous_actor
 from tests.support.client import hidden_fields, require_status
 from tests.support.queued_mail import list_message_rows
+from tests.support.rows import update
 from tests.support.signoffs.requests import EMAIL, request_signature, set_invited, start_code_session
 from tests.support.stubs import replace_function
 
@@ -87,3 +92,26 @@ def actor_at(app, session_grant, path):
 def get_signer_actor(app, vote, token):
     actor = actor_at(app, start_code_session(token), f"/rounds/{vote.round.id}/sign")
     return vote.at(actor, actor.at)
+
+
+def start_session(page, **address):
+    return page.press("View your company’s answer").enter_code("Continue", **address)
+
+
+def expire_sessions():
+    update(SignInSession, last_seen_at=datetime.now(UTC) - timedelta(hours=1))
+
+
+def visitor(network=0, **later):
+    return replace(anonymous_actor(**later), address=f"192.0.2.{network}")
+
+
+def ask(email=EMAIL, actor=None, browser_token=""):
+    """Request a code, and return the arguments of `sign_in`. The code is None if none was ever emailed."""
+    browser_token = db.run(mailbox.send_code, actor or visitor(), email=email, browser_token=browser_token)
+    sent = read_secrets("signoffs/code", email.lower())
+    return {"email": email, "browser_token": browser_token, "code": sent[-1]["code"] if sent else None}
+
+
+def sign_in(email=EMAIL, **later):
+    return mailbox.sign_in(visitor(**later), **ask(email, visitor(**later)))

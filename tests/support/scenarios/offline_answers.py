@@ -6,21 +6,18 @@ from datetime import timedelta
 import pytest
 
 from portal import db
-from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.members.seats.authority import EvidenceUpload
-from portal.members.seats.service import add_seat
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.tally import current_signoffs
-from tests.support.actors import make_actor
+from tests.support import factories
 from tests.support.arguments import make_offline_entry
-from tests.support.factories import make_person
 from tests.support.installations import MemoryFileStore
-from tests.support.scenario import AT
+from tests.support.members.authority import PDF
+from tests.support.scenario import AT, SignoffScenario
 
-PDF = b"%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n"
 LATER = AT + timedelta(hours=2)
 
 
@@ -33,9 +30,9 @@ def voting(scenario):
 
 
 def add_user(name, member_id=None, roles=(Role.case_manager,), person_id=None):
-    person_id = person_id or make_person(f"{new_id()}@example.example", name).id
-    db.run(add_seat, system_actor(AT), person_id=person_id, member_id=member_id, roles=roles)
-    return make_actor(*roles, person_id=person_id, person_name=name, member_id=member_id, at=LATER)
+    """Add a user who joined at `AT` and acts at `LATER`."""
+    user = factories.add_user(*roles, name=name, member_id=member_id, person_id=person_id, at=AT)
+    return SignoffScenario.at(user, LATER)
 
 
 def record_answer(scenario, member=0, decision="approve", *, actor=None, **more):

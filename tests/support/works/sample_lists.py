@@ -2,7 +2,6 @@
 
 import io
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime
 
 import pytest
 from sqlalchemy.orm import Session
@@ -20,10 +19,10 @@ from portal.works.submissions.service import submit_list
 from tests.support.actors import make_actor
 from tests.support.app import client_with_new_seat
 from tests.support.client import hidden_fields, read_token, require_status, submit
+from tests.support.factories import AT
 from tests.support.html_checks import page, text_of
 from tests.support.rows import insert_actors, insert_campaign
 
-AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 MEMBER_ROLES = (Role.signatory, Role.manager, Role.contributor)
 MIST = WorkRow("霧の灯台守", title_en="Keeper of the Misty Light", kind=WorkKind.tv, published="2014-10")
 ROCKET = WorkRow("潮騒ロケット", kind=WorkKind.tv, published="2021")

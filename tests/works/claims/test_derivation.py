@@ -20,9 +20,10 @@ from portal.works.models import ClaimDecision, ListState
 from portal.works.submissions.latest import get_latest_submissions
 from tests.bench.query_counter import count_queries
 from tests.support.actors import make_actor
+from tests.support.factories import AT
 from tests.support.rows import insert
 from tests.support.statements import count_sqlite_steps
-from tests.support.works.sample_lists import AT, MEMBER_ROLES, list_matches, make_works_scenario
+from tests.support.works.sample_lists import MEMBER_ROLES, list_matches, make_works_scenario
 
 
 def add_member(scenario):

@@ -37,9 +37,10 @@ from portal.works.submissions.review import return_submission
 from portal.works.submissions.service import key_hash, load_submission_rows, submit_list
 from tests.support.app import client_with_new_seat
 from tests.support.client import submit
+from tests.support.factories import AT
 from tests.support.races import run_concurrently
 from tests.support.rows import insert
-from tests.support.works.sample_lists import AT, MIST, ROCKET, list_matches, make_works_scenario, with_urls
+from tests.support.works.sample_lists import MIST, ROCKET, list_matches, make_works_scenario, with_urls
 
 pytestmark = pytest.mark.both_databases
 

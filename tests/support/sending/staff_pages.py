@@ -1,16 +1,55 @@
-"""Submit the Signers and Review pages as a browser would."""
+"""Use the pages on which staff start, send and follow a letter: New letter, Signers, Review and Status."""
 
 import lxml.html
 import pytest
 
 from portal import db
+from portal.campaigns import service as campaigns
+from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from tests.support.client import Page, read_form, require_status
 from tests.support.scenarios.office import ACME, LINES, circulate
 from tests.support.scenarios.voting_site import Site
 from tests.support.sessions import client_for
+from tests.support.table_imports import read_csv
 
+NEW = "/letters/new"
 FOUR = f"{LINES}\nDelta GmbH, Dora Delta, dora@delta.example\nElm Books, Eli Elm, eli@elm.example"
+
+
+class LetterAuthor:
+    """Submits the main form of the current page, as a browser without JavaScript would."""
+
+    def __init__(self, site):  # the fixture's value
+        self.client, self.staff = site.client(site.scenario.staff), site.scenario.staff
+
+    def start(self, status=200, path=NEW, **fields):
+        """Submit the first page. To get the parts page (200), ask for it unless ``check_parts`` is given."""
+        self.path, self.page = path, self.client.get(path, buffered=True).text
+        if (status, path) == (200, NEW):
+            fields.setdefault("check_parts", "y")
+        return self.submit(status, **fields)
+
+    @property
+    def fields(self):
+        return read_form(Page(self.page).html.xpath("//main//form[@method='post']")[0])
+
+    def submit(self, status=303, **fields):
+        response = self.client.post(self.path, data=self.fields | fields, buffered=True)
+        self.response, self.page = require_status(response, status), response.text
+        return self
+
+    def read_letter(self):
+        """Return the addressee and source of the letter that was just created."""
+        letter = db.read(drafting.get_letter, self.staff, letter_id=self.response.location.split("/")[2])
+        copy = db.read(working_copy.get_working_copy, self.staff, letter_id=letter.id)
+        return db.read(campaigns.get_campaign, self.staff, letter.campaign_id).addressee, copy["en"].text
+
+
+@pytest.fixture
+def author(office_site):
+    return LetterAuthor(office_site)
 
 
 @pytest.fixture
@@ -96,3 +135,47 @@ class Unticking:
 
     def list_emails(self, address="jane@acme.example"):
         return self.office.column(f"SELECT template FROM message WHERE recipient = '{address}' ORDER BY id")
+
+
+class Status:
+    """A staff user's view of the table."""
+
+    def __init__(self, app, office):
+        self.client, self.path = (
+            client_for(app, office.staff.person_id),
+            f"/campaigns/{office.letter.campaign_id}/status",
+        )
+        self.open()
+
+    def _show(self, response):
+        assert response.status_code == 200
+        self.url, self.html = response.request.full_path, lxml.html.fromstring(response.text)
+        self.text = " ".join(self.html.text_content().split())
+        rows = self.html.xpath("//table[contains(@class, 'records')]/tbody/tr[th]")
+        self.rows = {row.xpath("string(th//span)"): row for row in rows}
+        return self
+
+    def open(self, query=""):
+        self.path = self.client.get(self.path, follow_redirects=True).request.path
+        return self._show(self.client.get(self.path + query))
+
+    def cell(self, company, label):
+        return " ".join(self.rows[company].xpath("string(td[@data-label=$label])", label=label).split())
+
+    def actions(self, company):
+        """Return the text of the company's Actions disclosure."""
+        return " ".join(self.rows[company].xpath("string(td/details)").split())
+
+    def submit(self, form):
+        return self._show(self.client.post(form.action, data=read_form(form), follow_redirects=True))
+
+    def press(self, company):
+        """Press the button in the row of *company*, which sends it a new link."""
+        (button,) = self.rows[company].xpath(".//button")
+        (form,) = button.xpath("ancestor::form")
+        form.action = button.get("formaction")
+        return self.submit(form)
+
+    def export(self):
+        data = self.client.get(self.html.xpath("//a[contains(@href, 'board.csv')]/@href")[0]).data
+        return read_csv(data)

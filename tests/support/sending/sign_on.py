@@ -1,5 +1,6 @@
-"""A letter with an open sign-on link, whose requests staff review."""
+"""A letter's sign-on link: visitors who ask to sign, and staff who review their requests."""
 
+import re
 from datetime import timedelta
 
 import sqlalchemy as sa
@@ -21,11 +22,20 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.models import SignOnRequest
+from tests.support.client import Browser, require_status
+from tests.support.queued_mail import read_emails
 from tests.support.sessions import client_for
 from tests.support.signoffs.requests import dismiss_requests
 
 WITH_ACCOUNT = ("account", "app", "passkey", "lostkey", "linked", "unlinked", "disabled")
 WITHOUT_ACCOUNT = ("plain", "copied", "locked", "revoked", "left", "sso", "ssooff", "elsewhere")
+DETAILS = {
+    "organisation": "Tide & <Quay> Trust",
+    "location": "Wellington",
+    "name": "Mere Parata",
+    "title": "Harbourmaster",
+    "email": "mere@tide.example",
+}
 
 
 class Desk:
@@ -161,3 +171,32 @@ def _change_ways_in(session, actor, *, ids):
         if name in people:
             link = {"provider_id": shared["id"], "subject": name, "last_used_at": actor.at}
             session.add(OidcIdentity(person_id=people[name], **shared, **link))
+
+
+class SignOnVisitor(Browser):
+    """An anonymous browser that has opened a sign-on link."""
+
+    allows_errors, is_buffered = True, False
+
+    def __init__(self, app, path, address="192.0.2.1"):
+        super().__init__(app)
+        self.client.environ_base["REMOTE_ADDR"] = address
+        self.show(self.client.get(path))
+
+    def send(self, status=200, **fields):
+        """Submit the current page's form, follow any redirect and return the page."""
+        return require_status(self.submit("^/sign-on/", **fields).response, status).text
+
+    def ask(self, status=200, **changes):
+        """Submit a request to sign, with `DETAILS` as the defaults."""
+        return self.send(status, **{**DETAILS, "naming": "public", **changes})
+
+    def confirm(self, status=200):
+        return self.send(status, email_code=re.search(r"\b\d{6}\b", read_emails("signoffs/code")[-1])[0])
+
+
+def open_link(office, **options):
+    office.send(**options)
+    return db.run(
+        links.open_link, office.staff, letter_id=office.letter.id, eligibility="Open to ports."
+    ).path
