@@ -21,7 +21,6 @@ class CrashPoints:
     def __init__(self, last: int | None, log: int) -> None:
         self.count, self._last, self._log = 0, last, log
         event.listen(Engine, "commit", lambda _connection: self.record_point("before a commit"))
-        event.listen(Engine, "rollback", lambda _connection: None)
         event.listen(Engine, "begin", lambda _connection: self.record_point("at the start of a transaction"))
         sys.addaudithook(self._on_audit_event)
 

@@ -22,7 +22,8 @@ from portal.members.authority_rules import (
     sanitize_evidence_name,
 )
 from portal.members.models import AUTHORITY_MOVES, AuthorityState
-from tests.support.members.authority import HTML, PDF, SVG, make_png_header
+from tests.support.images import make_png_header
+from tests.support.members.authority import HTML, PDF, SVG
 
 AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 

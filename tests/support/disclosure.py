@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Mapping
+from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 
@@ -13,7 +14,6 @@ from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind
 from portal.rehearsal.scenario import submit_works_file
 from tests.support import evidence
-from tests.support.actors import make_actor
 from tests.support.app import client_of
 from tests.support.issuing import preview_record
 from tests.support.scenario import CONSENTS, build_scenario, start_of_minute
@@ -31,9 +31,8 @@ class Campaign:
         self.staff = self.scenario.staff
 
     def manager(self, n):
-        signatory = self.scenario.signatories[self.scenario.member_ids[n]]
-        return make_actor(
-            Role.manager, member_id=signatory.member_id, person_id=signatory.person_id, at=signatory.at
+        return replace(
+            self.scenario.signatories[self.scenario.member_ids[n]], roles=frozenset({Role.manager})
         )
 
     def list_works(self, n, *titles):

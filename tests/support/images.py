@@ -1,6 +1,8 @@
 """Generate image files."""
 
 import io
+import struct
+import zlib
 
 from PIL import Image
 
@@ -26,3 +28,17 @@ def png(width: int, height: int, *, mode: str = "P", first: int = 0, **options) 
     out = io.BytesIO()
     small.save(out, "PNG", optimize=True, **options)
     return out.getvalue()
+
+
+def make_png_header(width=1, height=1):
+    def chunk(kind, data):
+        body = kind + data
+        return struct.pack(">I", len(data)) + body + struct.pack(">I", zlib.crc32(body))
+
+    header = struct.pack(">IIBBBBB", width, height, 8, 0, 0, 0, 0)
+    return (
+        b"\x89PNG\r\n\x1a\n"
+        + chunk(b"IHDR", header)
+        + chunk(b"IDAT", zlib.compress(b"\0\0"))
+        + chunk(b"IEND", b"")
+    )

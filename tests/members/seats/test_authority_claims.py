@@ -47,6 +47,7 @@ from portal.members.seats.service import end_seat, grant_roles, list_active_seat
 from portal.notifications.models import Message
 from tests.support.actors import make_actor
 from tests.support.factories import AT, give_seat, make_member, make_person
+from tests.support.images import make_png_header
 from tests.support.members.authority import (
     HTML,
     PDF,
@@ -55,7 +56,6 @@ from tests.support.members.authority import (
     World,
     actor_for,
     make_basis,
-    make_png_header,
     make_verified_claim,
     submit_claim,
     verify_claim,

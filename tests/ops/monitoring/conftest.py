@@ -2,12 +2,10 @@
 
 import pytest
 
-from portal.letters.installation import Installation
 from tests.support.databases import stamp_revision
-from tests.support.installations import open_test_installation
 
 
 @pytest.fixture
-def installation(database, tmp_path) -> Installation:
+def installation(database, installation):
     stamp_revision(database)
-    return open_test_installation(tmp_path / "installation")
+    return installation

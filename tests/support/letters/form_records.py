@@ -18,7 +18,6 @@ OFFICER = {
     "at": "2026-11-19T20:00:00Z",
     "digest": "sha256:" + "ab" * 32,
 }
-_ENGLISH_RECORD, _ENGLISH_SCHEDULE = make_sample_letter(languages=("en",))
 LONG_TABLE = "\n".join(
     [
         "# Fees\n\n### A skipped heading level\n\n***Both*** styles.\n\n- One\n    - [Two](https://a.example//ByteRange)\n",
@@ -53,7 +52,7 @@ def assert_in_order(text, *parts):
 
 def render(text):
     sections = {"en": [section.as_json() for section in text.sections]}
-    return render_letter_pdf({**_ENGLISH_RECORD, "layout": 5, "sections": sections}, _ENGLISH_SCHEDULE)
+    return render_letter_pdf({**RECORD, "languages": ["en"], "layout": 5, "sections": sections}, SCHEDULE)
 
 
 def strip_headers_and_footers(text):

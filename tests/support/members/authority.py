@@ -1,7 +1,5 @@
 """Claim and verify signing authority, with files as proof."""
 
-import struct
-import zlib
 from datetime import date
 
 from portal import db
@@ -65,20 +63,6 @@ class World:
 
     def load_seat(self, seat=None, at=AT):
         return db.read(lambda s, _a: seats.load_seat(s, (seat or self.seat).id), system_actor(at))
-
-
-def make_png_header(width=1, height=1):
-    def chunk(kind, data):
-        body = kind + data
-        return struct.pack(">I", len(data)) + body + struct.pack(">I", zlib.crc32(body))
-
-    header = struct.pack(">IIBBBBB", width, height, 8, 0, 0, 0, 0)
-    return (
-        b"\x89PNG\r\n\x1a\n"
-        + chunk(b"IHDR", header)
-        + chunk(b"IDAT", zlib.compress(b"\0\0"))
-        + chunk(b"IEND", b"")
-    )
 
 
 SVG = b'<svg xmlns="http://www.w3.org/2000/svg"><script>alert(1)</script></svg>'
