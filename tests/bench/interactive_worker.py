@@ -30,8 +30,7 @@ from tests.bench import association, link_load
 from tests.bench.measurement import time_call
 from tests.bench.query_counter import commit_unrelated_write, count_queries
 from tests.faults.coalition import Coalition, acting, build_coalition, open_new_portal
-from tests.support.client import hidden_fields
-from tests.support.scenarios.link_signer import read_defaults
+from tests.support.client import hidden_fields, read_defaults
 from tests.support.sessions import client_for
 
 Measurements = Iterator[dict[str, float]]

@@ -25,8 +25,7 @@ from tests.bench.association import send_letter
 from tests.faults.clients import SocketClient
 from tests.faults.coalition import Coalition, use_standard_assurance
 from tests.faults.workload import NODES, SimulatedUsers, count_unsent_mail, mail_server, temporary_folder
-from tests.support.client import hidden_fields
-from tests.support.scenarios.link_signer import read_defaults
+from tests.support.client import hidden_fields, read_defaults
 
 TIMEOUT = 300
 """Seconds to wait for an email or a page."""

@@ -25,7 +25,7 @@ from portal.api.rest.scopes import Scope
 from portal.core.assurance import Assurance
 from portal.members.people.colleagues import list_colleagues
 from tests.faults.coalition import SeatedUser, acting, build_coalition, open_new_portal
-from tests.support.client import require_status, submit
+from tests.support.client import read_form, require_status, submit
 from tests.support.sessions import client_for
 
 
@@ -72,7 +72,7 @@ def _measure_pages(app: Flask, staff: SeatedUser, count: int) -> dict[str, float
     started = time.perf_counter()
     form = lxml.html.fromstring(_preview(client, sheet).text).get_element_by_id("import")
     with _time_writes() as writes:
-        assert client.post(form.action, data=dict(form.form_values(), copy_all="1")).status_code == 303
+        assert client.post(form.action, data=dict(read_form(form), copy_all="1")).status_code == 303
     total = time.perf_counter() - started
     assert _count_colleagues() == colleagues + 2 * count
     return {"total": total, "writing": sum(writes), "preview": len(_preview(client, sheet).data) / 1000}

@@ -18,9 +18,8 @@ from tests.bench.link_load import _send_letter
 from tests.bench.query_counter import QueryCounts, count_queries
 from tests.faults.coalition import acting, build_coalition
 from tests.support.actors import anonymous_actor
-from tests.support.client import hidden_fields
+from tests.support.client import hidden_fields, read_defaults
 from tests.support.queued_mail import read_secret
-from tests.support.scenarios.link_signer import read_defaults
 from tests.support.sessions import restore_step_up
 from tests.support.signoffs.requests import latest_token
 

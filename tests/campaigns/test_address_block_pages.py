@@ -1,6 +1,5 @@
 """Pages show the address blocks that the letter will print, and show a replaced one before saving it."""
 
-import lxml.html
 import pytest
 
 from portal import db
@@ -8,6 +7,7 @@ from portal.campaigns import service as campaigns
 from portal.core.letter.address_blocks import list_block_lines
 from tests.support.app import client_of
 from tests.support.campaigns import ADDRESSEE, BLOCKS, change_recipient
+from tests.support.client import Page
 from tests.support.scenario import build_scenario
 
 
@@ -19,8 +19,7 @@ def addressed(app):
 
 
 def read_fields(page):
-    (form,) = lxml.html.fromstring(page.text).xpath("//form[.//*[@name='office_ja']]")
-    return dict(form.form_values())
+    return Page(page).find_form("office_ja").values
 
 
 def test_settings_show_a_replaced_block_before_saving_it(app, addressed):

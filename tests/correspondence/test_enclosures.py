@@ -31,6 +31,7 @@ from portal.notifications.delivery import deliver_due
 from portal.notifications.models import Message
 from portal.ops.settings import store
 from tests.support.app import client_of, create_test_app
+from tests.support.client import read_form
 from tests.support.letters.finished_pdf import read_pages
 from tests.support.letters.issued import IssuedLetterFixture
 from tests.support.microsoft import use_microsoft
@@ -158,7 +159,7 @@ def test_each_reader_gets_exactly_the_files_of_its_edition(office, monkeypatch, 
         assert ticked == [office.exhibits[title].number for title in titles]
         assert f"Exhibit {office.exhibits['Catalogue'].number} is too large" in page.text_content()
         ticks = form.xpath(".//input[@name='exhibits']/@value")
-        data = {**dict(form.form_values()), "to": TO, "cc": CC, "exhibits": ticks}
+        data = {**read_form(form), "to": TO, "cc": CC, "exhibits": ticks}
         assert office.client.post(f"{office.path}/send?edition={edition}", data=data).status_code == 303
         office.deliver()
     views = {view.edition: view for view in office.issued.letter.editions}
@@ -263,7 +264,7 @@ def test_further_email_ticks_forgotten_enclosure_and_offers_one_added_after_issu
     (form,) = office.open("/send?again=1").xpath("//main//form")
     ticked = form.xpath(".//input[@name='exhibits'][@checked]/@value")
     assert ticked == [str(office.exhibits["Figures"].number)]
-    data = {**dict(form.form_values()), "exhibits": [*ticked, later.number]}
+    data = {**read_form(form), "exhibits": [*ticked, later.number]}
     assert office.client.post(f"{office.path}/send?again=1", data=data).status_code == 303
     db.run(evidence.remove_exhibit, office.staff, exhibit_id=later.id)
     monkeypatch.setattr(case_file.bundle_tasks, "collect_bundle_files", lambda *_args, **_kwargs: [{}])
@@ -309,7 +310,7 @@ def test_hidden_later_enclosure_goes_only_with_an_edition_that_shows_its_names(o
     assert is_offered(office, later, "addressee")
     assert not is_offered(office, later, "public")
     (form,) = office.open("/send?again=1").xpath("//main//form")
-    data = {**dict(form.form_values()), "cc": CC, "exhibits": [later.number]}
+    data = {**read_form(form), "cc": CC, "exhibits": [later.number]}
     assert office.client.post(f"{office.path}/send?again=1&edition=public", data=data).status_code != 303
     assert office.client.post(f"{office.path}/send?again=1", data=data).status_code == 303
     deliveries = office.issued.run(service.get_issue_correspondence, today=office.staff.at.date()).deliveries
@@ -330,7 +331,7 @@ def test_what_the_recipient_lacks_is_found_in_its_email(office, field, secret):
     office.send()
     value = add_enclosure(office, secret).number if field == "exhibits" else secret
     (form,) = office.open("/send?again=1").xpath("//main//form")
-    asked = office.client.post(f"{office.path}/send?again=1", data=dict(form.form_values()) | {field: value})
+    asked = office.client.post(f"{office.path}/send?again=1", data=read_form(form) | {field: value})
     assert (asked.status_code, "keep_passages" in asked.text) == (422, True)
 
 
@@ -340,7 +341,7 @@ def test_shared_later_enclosure_asks_before_it_goes_with_the_public_edition(offi
     office.send()
     office.execute(sa.delete(HiddenText))
     (form,) = office.open("/send?again=1&edition=public").xpath("//main//form")
-    data = {**dict(form.form_values()), "exhibits": [later.number]}
+    data = {**read_form(form), "exhibits": [later.number]}
     asked = office.client.post(f"{office.path}/send?again=1&edition=public", data=data)
     assert (asked.status_code, "has signed." in asked.text) == (422, True)
 
@@ -363,12 +364,12 @@ def test_pdf_added_from_write_again_is_recipient_only_and_returns_to_the_email(o
     )
     office.send()
     page = office.open("/send?again=1")
-    data = dict(page.xpath("//main//form")[0].form_values()) | {"note": "One more."}
+    data = read_form(page.xpath("//main//form")[0]) | {"note": "One more."}
     office.client.post(f"{office.path}/send?again=1&keep=1", data=data)
     (path,) = page.xpath("//a[contains(@href, '/exhibits/new')]/@href")
     (form,) = lxml.html.fromstring(office.client.get(path).text).xpath("//main//form")
     upload = {"title_en": "Sums", "file": (io.BytesIO(b"%PDF-1.4 sums"), "sums.pdf")}
-    back = office.client.post(path, data=dict(form.form_values()) | upload, follow_redirects=True)
+    back = office.client.post(path, data=read_form(form) | upload, follow_redirects=True)
     added = db.fetch(evidence.load_exhibits, office.issued.letter.campaign_id)[-1]
     (form,) = lxml.html.fromstring(back.text).xpath("//main//form")
     assert (added.addressee_only, form.fields["note"].strip()) == (True, "One more.")
@@ -417,7 +418,7 @@ def test_ticks_survive_a_reload_and_a_failed_delivery(office):
 
     numbers = [str(office.exhibits[title].number) for title in ("Survey", "Figures")]
     (form,) = office.open("/send").xpath("//main//form")
-    office.client.post(f"{office.path}/send?keep=1", data={**dict(form.form_values()), "exhibits": numbers})
+    office.client.post(f"{office.path}/send?keep=1", data={**read_form(form), "exhibits": numbers})
     assert list_ticks() == numbers
     office.send("Survey")
     office.execute(sa.update(Delivery).values(state="failed", failed_at=office.staff.at + timedelta(hours=1)))

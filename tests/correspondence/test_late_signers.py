@@ -29,6 +29,7 @@ from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.supporters import SignOnAnswer, accept_answers
 from tests.support.app import client_of
 from tests.support.arguments import countersigning_arguments
+from tests.support.client import Page, read_form
 from tests.support.letters.issued import SILENT, issue_open_vote, list_recipients, sign_follow_up
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS
@@ -67,14 +68,12 @@ def list_roll(issued):
 
 def press(client, html, name, **fields):
     """Submit the first form in *html* that has a button called *name*, and follow redirects."""
-    (form,) = lxml.html.fromstring(html).xpath("(//form[.//button[@name=$name]])[1]", name=name)
-    data = {**dict(form.form_values()), name: "1", **fields}
-    return client.post(form.action, data=data, follow_redirects=True)
+    return Page(html).find_form(name).send(client, follow_redirects=True, **{name: "1"} | fields)
 
 
 def submit_answer_form(client, html, **fields):
     form = lxml.html.fromstring(html).get_element_by_id("answer-form")
-    return client.post(form.action, data=dict(form.form_values()) | fields, follow_redirects=True).text
+    return client.post(form.action, data=read_form(form) | fields, follow_redirects=True).text
 
 
 def add_signers(issued, lines=""):
@@ -248,7 +247,7 @@ def test_unanswered_company_keeps_its_link_for_the_next_supplement(issued):
     for shown in ({}, {"letter": issued.issue.letter_id}):
         page = submit_answer_form(visitor, tabs[0], **entered, **shown)
         assert "Signing has closed" not in page
-        fields = dict(lxml.html.fromstring(page).get_element_by_id("answer-form").form_values())
+        fields = read_form(lxml.html.fromstring(page).get_element_by_id("answer-form"))
         assert fields.items() >= {**entered, "letter": issued.scenario.round.letter_id}.items()
     page = submit_answer_form(signer, tabs[1], **entered)
     assert "Your answer was not sent" in page

@@ -36,6 +36,7 @@ from portal.notifications.smtp.transport import SmtpMailer
 from portal.ops.settings import store
 from tests.support.actors import system_now
 from tests.support.app import client_of
+from tests.support.client import read_form
 from tests.support.html_checks import page, text_of
 from tests.support.letters.issued import issue_or_restore
 from tests.support.microsoft import use_microsoft
@@ -92,7 +93,7 @@ class Desk:
     def submit(self, path, action="", **changes):
         forms = lxml.html.fromstring(self.client.get(path).text).xpath("//main//form")
         form = next(form for form in forms if (form.action or "").endswith(action))
-        response = self.client.post(form.action or path, data=dict(form.form_values()) | changes)
+        response = self.client.post(form.action or path, data=read_form(form) | changes)
         assert response.status_code in {302, 303}
 
 
@@ -162,14 +163,14 @@ def test_subject_is_checked_for_each_reader_and_never_replaced(desk):
 )
 def test_secret_in_a_note_for_the_public_edition_must_be_kept(desk, query, field):
     (form,) = lxml.html.fromstring(desk.client.get(desk.form + query).text).xpath("//main//form")
-    data = dict(form.form_values()) | {"to": TO, "cc": CC}
+    data = read_form(form) | {"to": TO, "cc": CC}
     data[field] += f"\r\n{SECRET}"
     response = desk.client.post(desk.form + query, data=data)
     assert (response.status_code, desk.deliveries()) == (422, ())
     (question,) = lxml.html.fromstring(response.text).xpath("//main//form")
     assert question.xpath(".//textarea/@name") == [field]
     keep = {"keep_passages": question.xpath(".//button[@name='keep_passages']/@value")}
-    assert desk.client.post(question.action, data=dict(question.form_values()) | keep).status_code == 303
+    assert desk.client.post(question.action, data=read_form(question) | keep).status_code == 303
     assert [
         (one.is_public_edition, one.is_copy) for one in desk.deliveries() if SECRET in one.cover_note
     ] == [(True, field == "copy_note")]

@@ -41,6 +41,7 @@ from portal.ops.backup.file_refs import list_referenced_digests
 from portal.signoffs.answers.service import withdraw_signoff
 from tests.support.actors import system_now
 from tests.support.app import client_of, create_test_app
+from tests.support.client import read_form
 from tests.support.html_checks import page, text_of
 from tests.support.letters.finished_pdf import read_pages
 from tests.support.letters.issued import IssuedLetterFixture, issue_or_restore
@@ -108,7 +109,7 @@ class Office:
 
     def open_form(self, path=None):
         (form,) = lxml.html.fromstring(self.client.get(path or self.path).text).xpath("//main//form")
-        return dict(form.form_values())
+        return read_form(form)
 
     def edition(self, issue):
         """Return the PDF of the recipient edition of *issue*."""
@@ -535,7 +536,7 @@ def test_withdrawal_shows_the_page_again_and_updates_the_note_of_a_retry(office)
     withdraw(office, 0)
     refused = office.client.post(office.path, data=form)
     assert (refused.status_code, office.states()) == (409, [])
-    form = dict(lxml.html.fromstring(refused.text).xpath("//main//form")[0].form_values())
+    form = read_form(lxml.html.fromstring(refused.text).xpath("//main//form")[0])
     for name in ("note", "copy_note"):
         assert re.search("(?s)As promised.*1 member has withdrawn.*now has 2 signatories", form[name])
 

@@ -24,6 +24,7 @@ from portal.members.seats.service import end_seat, list_person_seats
 from portal.privacy import data_export, erasure
 from tests.bench.query_counter import count_queries
 from tests.support.app import client_of
+from tests.support.client import read_form
 
 WITHDRAW_NAME = """
 import pickle, sys
@@ -44,7 +45,7 @@ def submit(app, issued, suffix, **changes):
     """Submit the form with the statement on the issue's page *suffix*, or else on Status."""
     client, path = client_of(app, issued.scenario.staff), get_form_path(issued.letter, suffix)
     (form,) = html.fromstring(client.get(path).text).xpath("//form[.//*[@name='with_press']]")
-    return form, client.post(form.action or path, data=dict(form.form_values()) | changes)
+    return form, client.post(form.action or path, data=read_form(form) | changes)
 
 
 def read_public(app, issued):
@@ -57,7 +58,7 @@ def read_public(app, issued):
 
 def test_publishing_shows_the_statement_that_goes_out(app_and_letter):
     form, _response = submit(*app_and_letter, "", with_press="1")
-    assert "with_press" not in dict(form.form_values()), "the box starts unticked"
+    assert "with_press" not in read_form(form), "the box starts unticked"
     _page, text = read_public(*app_and_letter)
     assert "publishes a letter to" in text
     assert "Demand 1" in text
@@ -107,7 +108,7 @@ def test_old_tab_changes_nothing_until_the_user_is_warned(app_and_letter, suffix
 
     def post(page, changes):
         (form,) = html.fromstring(page.text).xpath("//form[.//*[@name='with_press']]")
-        return client.post(form.action or path, data=dict(form.form_values()) | changes)
+        return client.post(form.action or path, data=read_form(form) | changes)
 
     page = client.get(path)
     for is_public in (True, False):  # First the text changes, then only the choice.

@@ -3,7 +3,6 @@
 from datetime import UTC, date, datetime
 
 import pytest
-from lxml import html
 
 from portal import db
 from portal.correspondence.dto import ManualDelivery
@@ -13,6 +12,7 @@ from portal.letters import service as letters
 from portal.letters.publishing import is_embargo_legend, suggest_time
 from tests.api.scenario import create_api_client
 from tests.support.app import client_of
+from tests.support.client import Page
 from tests.support.letters.issued import IssuedLetterFixture
 from tests.support.signing import click
 
@@ -27,9 +27,8 @@ def embargoed(app, make_scenario):
     return app, IssuedLetterFixture(scenario, app.extensions["rensho-installation"])
 
 
-def read_form(page):
-    (form,) = html.fromstring(page.text).xpath("//form[.//*[@name='until']]")
-    return dict(form.form_values())
+def read_choice(page):
+    return Page(page).find_form("until").values
 
 
 def get_outcome(issued):
@@ -73,10 +72,10 @@ def test_embargoed_letter_waits_for_a_choice(embargoed):
     app, issued = embargoed
     staff = client_of(app, issued.scenario.staff)
     status = staff.get(f"/rounds/{issued.round.id}")
-    assert "when" not in read_form(status)
+    assert "when" not in read_choice(status)
     assert LEGEND in status.text
     refused = click(staff, status, "Publish letter", with_press="1")
-    assert (refused.status_code, read_form(refused)["with_press"]) == (422, "1")
+    assert (refused.status_code, read_choice(refused)["with_press"]) == (422, "1")
     api, path = create_api_client(app), f"/api/v1/issues/{issued.letter.id}/publish"
     answer = api.post(path)
     assert (answer.status_code, [one["where"] for one in answer.json["problems"]]) == (422, ["when"])
@@ -114,7 +113,7 @@ def test_later_date_is_sealed_and_offered_for_publication(dated):
     assert "2099" not in record["reference"]
     staff = client_of(app, issued.scenario.staff)
     status = staff.get(f"/rounds/{issued.round.id}")
-    assert (read_form(status).get("when"), read_form(status)["until"]) == (None, "2099-01-20T09:00")
+    assert (read_choice(status).get("when"), read_choice(status)["until"]) == (None, "2099-01-20T09:00")
     assert click(staff, status, "Publish letter").status_code == 422
     click(staff, status, "Publish letter", when="now")
     assert get_outcome(issued) == ("published", None)
@@ -130,13 +129,13 @@ def test_typed_time_never_publishes_now_and_can_be_changed(app_and_letter):
     app, issued = app_and_letter
     staff = client_of(app, issued.scenario.staff)
     status = staff.get(f"/rounds/{issued.round.id}")
-    assert read_form(status)["when"] == "now"
+    assert read_choice(status)["when"] == "now"
     assert click(staff, status, "Publish letter", when="later").status_code == 422
     refused = click(staff, status, "Publish letter", until="2099-01-20T09:00")
     assert get_outcome(issued) == ("sealed", None)
     status = click(staff, refused, "Publish letter", when="later")
     assert get_outcome(issued) == ("sealed", datetime(2099, 1, 20, 0, tzinfo=UTC))
-    assert read_form(status)["until"] == "2099-01-20T09:00"
+    assert read_choice(status)["until"] == "2099-01-20T09:00"
     click(staff, status, "Change publication time", until="2099-01-21T09:00")
     assert get_outcome(issued) == ("sealed", datetime(2099, 1, 21, 0, tzinfo=UTC))
 

@@ -2,7 +2,6 @@
 
 from datetime import date
 
-import lxml.html
 import pytest
 
 from portal import db
@@ -13,7 +12,7 @@ from portal.correspondence.escalation import documents
 from portal.correspondence.escalation import service as escalation
 from tests.support.app import client_of
 from tests.support.campaigns import change_recipient
-from tests.support.client import submit
+from tests.support.client import Page, submit
 from tests.support.scenario import AT
 
 pytestmark = pytest.mark.integration
@@ -30,9 +29,8 @@ COMPANY = {
 }
 
 
-def read_form(response, field):
-    (form,) = lxml.html.fromstring(response.text).xpath(f"//form[.//*[@name='{field}']]")
-    return dict(form.form_values())
+def read_values(response, field):
+    return Page(response).find_form(field).values
 
 
 def read_addressee(issued):
@@ -48,7 +46,7 @@ def paste_related_letter(app, issued, text=LETTER):
     staff, path = client_of(app, scenario.staff), f"/campaigns/{scenario.campaign_id}/letters/new"
     response = submit(staff, path, text=text)
     if response.status_code == 200:
-        response = staff.post(path, data=read_form(response, "addressee"))
+        response = staff.post(path, data=read_values(response, "addressee"))
     assert response.status_code == 303
     scenario.letter_id = response.location.split("/")[-2]
 
@@ -107,7 +105,7 @@ def test_only_another_organization_loses_unchanged_details(app_and_letter, name,
     change_recipient(scenario.staff, scenario.campaign_id, **COMPANY)
     before, staff = list_details(issued), client_of(app, scenario.staff)
     path = f"/campaigns/{scenario.campaign_id}/edit"
-    fields = read_form(staff.get(path), "addressee_en")
+    fields = read_values(staff.get(path), "addressee_en")
     page = staff.post(path, data=fields | {"addressee_en": name}, follow_redirects=True)
     assert ("details were removed: Pat Lee" in page.text) is bool(expected)
     assert list_details(issued) == (expected or [name, *before[1:]])
@@ -119,7 +117,7 @@ def test_related_letter_does_not_readdress_an_unissued_one(app_and_letter):
     paste_related_letter(app, issued, LETTER[LETTER.index("Re:") :])
     before, staff = read_addressee(issued), client_of(app, issued.scenario.staff)
     path = f"/campaigns/{issued.scenario.campaign_id}/letters/new"
-    refused = staff.post(path, data=read_form(submit(staff, path, text=LETTER), "addressee"))
+    refused = staff.post(path, data=read_values(submit(staff, path, text=LETTER), "addressee"))
     assert "also change the recipients of “Fees”" in refused.text
-    assert staff.post(path, data=read_form(refused, "addressee") | {"addressee": ""}).status_code == 303
+    assert staff.post(path, data=read_values(refused, "addressee") | {"addressee": ""}).status_code == 303
     assert read_addressee(issued) == before

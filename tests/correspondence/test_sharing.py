@@ -43,7 +43,7 @@ from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.rounds.extension import extend_round
 from portal.signoffs.voiding.service import void_approval
 from tests.support.app import client_of, create_test_app
-from tests.support.client import submit
+from tests.support.client import read_form, submit
 from tests.support.correspondence.rows import share_file
 from tests.support.disclosure import Campaign
 from tests.support.letters.issued import IssuedLetterFixture
@@ -336,7 +336,7 @@ def test_rejected_reason_stays_in_its_form(app, make_scenario):
         assert "Keep and continue" in page
         form = lxml.html.fromstring(page).xpath("//form[@action=$path]", path=path)[0]
         assert form.fields[field] == text
-        assert staff.post(path, data={**dict(form.form_values()), field: "No."}).status_code == 303
+        assert staff.post(path, data={**read_form(form), field: "No."}).status_code == 303
 
 
 @pytest.mark.integration

@@ -15,7 +15,7 @@ from portal.evidence import service as evidence
 from portal.evidence.models import Exhibit
 from portal.evidence.validation import MAX_LENGTHS
 from tests.support.app import client_with_new_seat
-from tests.support.client import submit
+from tests.support.client import read_form, submit
 from tests.support.evidence import add, compose
 
 
@@ -105,7 +105,7 @@ def test_old_tab_cannot_undo_a_later_edit(app, works_scenario, files):
     exhibit = add(works_scenario, files)
     client, path = client_with_new_seat(app, works_scenario.staff), f"/exhibits/{exhibit.id}/edit"
     (form,) = lxml.html.fromstring(client.get(path).text).xpath("//form[.//input[@name='shown']]")
-    assert client.post(path, data={**dict(form.form_values()), "addressee_only": "y"}).status_code == 303
+    assert client.post(path, data={**read_form(form), "addressee_only": "y"}).status_code == 303
     rejected = submit(client, path, title_en="Typed in the old tab", shown=form.fields["shown"])
     assert all(text in rejected.text for text in ("nothing was saved", "Typed in the old tab"))
     assert load(works_scenario)[0].addressee_only

@@ -14,7 +14,7 @@ from portal.evidence import service as evidence
 from portal.evidence.enclosures import EnclosedPdf, UnchosenVersionError, prepare_enclosure
 from portal.letters.preflight.service import check_draft
 from tests.support.app import client_of
-from tests.support.client import submit
+from tests.support.client import read_form, submit
 from tests.support.disclosure import HIDDEN, Campaign
 from tests.support.evidence import add
 from tests.support.pdf_files import build_pdf, make_covered_pdf, make_pdf, save_pdf
@@ -101,7 +101,7 @@ def upload(case, page, prefix, data):
     response = submit(client, path, **fields)
     (form,) = lxml.html.fromstring(response.text).xpath("//main//form")
     assert (response.status_code, find_enclosures(case)) == (422, [])
-    assert f"{prefix}pdf_version" not in dict(form.form_values())
+    assert f"{prefix}pdf_version" not in read_form(form)
 
     def answer(**changes):
         values = {name: value.strip() for name, value in form.form_values()}

@@ -21,8 +21,7 @@ from tests.faults.clients import (
     require_page,
 )
 from tests.faults.workload import SimulatedUsers
-from tests.support.client import hidden_fields
-from tests.support.scenarios.link_signer import read_defaults
+from tests.support.client import hidden_fields, read_defaults
 from tests.support.sending.staff_pages import read_review_form
 from tests.support.sessions import next_code
 

@@ -6,7 +6,6 @@ from types import SimpleNamespace
 
 import lxml.html
 import pytest
-from werkzeug.datastructures import MultiDict
 
 from portal import db
 from portal.api.v1 import members as api
@@ -27,6 +26,7 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.link_holders import find_link_holders
 from portal.signoffs.requests.outdated_signers import settle_outdated_signers
 from portal.signoffs.rounds.closing import cancel_round
+from tests.support.client import Page, read_form
 from tests.support.factories import configure
 from tests.support.letters.issued import issue_or_restore
 from tests.support.people import KANA, RIN, change, edit, make_kana_contact, post_form
@@ -116,9 +116,7 @@ class Company:
         self.resubmit(page, "passed_cases")
 
     def resubmit(self, response, field, **entries):
-        form = next(one for one in lxml.html.fromstring(response.text).forms if field in one.inputs)
-        data = MultiDict(form.form_values()).to_dict(flat=False) | entries
-        response = self.client.post(form.action or response.request.path, data=data)
+        response = Page(response).find_form(field).send(self.client, **entries)
         run_jobs(datetime.now(UTC) + timedelta(seconds=1))
         return response
 
@@ -126,7 +124,7 @@ class Company:
         lines = f"Company\tContact\tEmail\n{self.name}\t{RIN.name}\t{RIN.email}"
         page = post_form(self.client, "/members/import", "lines", lines=lines)
         form = next(one for one in lxml.html.fromstring(page.text).forms if "table" in one.inputs)
-        data = dict(form.form_values()) | {"change-people": "yes", "person-2-1": "copied"}
+        data = read_form(form) | {"change-people": "yes", "person-2-1": "copied"}
         assert self.resubmit(self.client.post("/members/import", data=data), "table").status_code == 303
 
     def call_api(self, colleagues=({"email": KANA.email},)):

@@ -20,6 +20,7 @@ from portal.signoffs.requests.service import resend_request
 from portal.signoffs.rounds import reminders
 from portal.signoffs.voiding.service import review_approvals
 from tests.support.actors import proven_invitee
+from tests.support.client import read_form
 from tests.support.factories import PASSWORD
 from tests.support.people import RIN, change, edit, entries, make_kana_contact, post_form
 from tests.support.queued_mail import list_mail, read_mail
@@ -85,7 +86,7 @@ def import_successor(app, scenario, email=RIN.email, code=None, remove_account=T
     form = preview_successor(client, scenario, email)
     answers = {"person-2-1": "remove", "code": get_staff_code(scenario) if code is None else code}
     answers |= {"offers_accounts": "1", "remove_account": ["1"] if remove_account else []}
-    return client.post(form.action, data=dict(form.form_values()) | answers)
+    return client.post(form.action, data=read_form(form) | answers)
 
 
 def replace_signer(app, scenario, page, *, remove_account=True):
@@ -117,7 +118,7 @@ def test_import_passes_a_letter_to_another_person_at_the_same_mailbox(app, draft
     old_token = send_request(open_vote(draft, "standard"))
     client = client_for(app, draft.staff.person_id)
     form = preview_successor(client, draft, EMAIL)
-    client.post(form.action, data=dict(form.form_values()))
+    client.post(form.action, data=read_form(form))
     settle_endings(draft)
     (held,) = entries(draft)[EMAIL].cases
     assert (held.person.name, held.signs, entries(draft)[EMAIL].is_signer) == (RIN.name, True, True)
@@ -219,11 +220,11 @@ def test_box_is_shown_only_for_a_seat_and_ignored_for_the_same_address(app, draf
 def test_import_shows_the_box_before_it_removes_someone_with_a_seat(app, draft, kana):
     client = client_for(app, draft.staff.person_id)
     form = preview_successor(client, draft)
-    kept = client.post("/members/import", data=dict(form.form_values()) | {"person-2-1": "copied"})
+    kept = client.post("/members/import", data=read_form(form) | {"person-2-1": "copied"})
     form = lxml.html.fromstring(kept.text).get_element_by_id("import")
     assert "remove_account" not in form.inputs
     answers = {"person-2-1": "remove", "code": get_staff_code(draft)}
-    page = client.post(form.action, data=dict(form.form_values()) | answers)
+    page = client.post(form.action, data=read_form(form) | answers)
     assert lxml.html.fromstring(page.text).get_element_by_id("remove-account").checked
     assert entries(draft)[EMAIL].is_contact
 

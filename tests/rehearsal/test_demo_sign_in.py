@@ -5,7 +5,6 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
 
-import html5lib
 import lxml.html
 import pytest
 import sqlalchemy as sa
@@ -29,7 +28,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.closing import close_round
 from tests.support import html_checks
 from tests.support.actors import make_actor, system_now
-from tests.support.client import Browser, submit
+from tests.support.client import Browser, Page, submit
 from tests.support.factories import NON_DEMO_PASSWORD, make_demo_account
 from tests.support.rows import insert
 from tests.support.sessions import client_for
@@ -64,17 +63,6 @@ def list_buttons(html: str) -> list[str | None]:
     ]
 
 
-def read_form(html: str, field: str) -> dict[str, str]:
-    """Return what a browser sends for the untouched form that contains *field*."""
-    page = html5lib.parse(html, namespaceHTMLElements=False)
-    form = next(form for form in page.iter("form") if form.find(f".//*[@name='{field}']") is not None)
-    return {
-        element.get("name", ""): element.get("value", "")
-        for element in form.iter("input")
-        if element.get("type") not in {"radio", "checkbox"} or element.get("checked") is not None
-    }
-
-
 def load_session(client: FlaskClient) -> SessionView | None:
     with client.session_transaction() as cookie:
         token = cookie.get("_user_id", "")
@@ -86,7 +74,7 @@ def find_exposed(app: Flask, **request: Any) -> set[str]:
     client = app.test_client()
     page = client.get("/sign-in", **request).text
     front_page, email = client.get("/", **request), client.get("/demo/email", **request)
-    token = read_form(page, "email")["csrf_token"]
+    token = Page(page).find_form("email").values["csrf_token"]
     credentials = {"csrf_token": token, "email": demo.STAFF_EMAIL, "password": scenario.PASSWORD}
     second_step = client.post("/sign-in", data=credentials, **request)
     assert second_step.status_code == 200
@@ -209,9 +197,9 @@ def test_demo_sign_in_restores_a_form_sent_after_the_session_expired(app):
     expired_page = submit(client, "/account", on="/help", name="Typed Name")
     assert expired_page.status_code == 401
     restored_page = client.post(
-        "/sign-in/demo", data={**read_form(expired_page.text, "user"), "user": demo.STAFF_EMAIL}
+        "/sign-in/demo", data={**Page(expired_page.text).find_form("user").values, "user": demo.STAFF_EMAIL}
     )
-    assert read_form(restored_page.text, "name")["name"] == "Typed Name"
+    assert Page(restored_page.text).find_form("name").values["name"] == "Typed Name"
 
 
 @pytest.mark.variation
@@ -222,7 +210,7 @@ def test_demo_password_is_prefilled_only_for_local_requests_after_demo_sign_in(a
     click_button(client, demo.STAFF_EMAIL)
     # With two sessions, the account page has a form that ends the other one after an identity check.
     ordinary_client = client_for(app, person_id)
-    assert read_form(ordinary_client.get("/account").text, "password")["password"] == ""
+    assert Page(ordinary_client.get("/account").text).find_form("password").values["password"] == ""
     assert scenario.PASSWORD in client.get("/account").text
     assert scenario.PASSWORD not in client.get("/account", headers={"Via": "1.1 proxy"}).text
     changed = submit(client, "/account/password", on="/account", old=scenario.PASSWORD, new=NON_DEMO_PASSWORD)
@@ -256,7 +244,7 @@ def test_demo_visitor_approves_countersigns_and_issues_without_typing_credential
 
     def confirm(email: str, path: str, page: str = "", **choices: str) -> None:
         click_button(client, email)
-        fields = {**read_form(client.get(page or path).text, "password"), **choices}
+        fields = {**Page(client.get(page or path).text).find_form("password").values, **choices}
         assert client.post(path, data={**fields, "password": NON_DEMO_PASSWORD}).status_code == 422
         assert client.post(path, data=fields).status_code == 303
 
@@ -264,7 +252,7 @@ def test_demo_visitor_approves_countersigns_and_issues_without_typing_credential
     confirm(demo.FEATURED_EMAILS[1], f"/rounds/{vote.id}/sign", decision="approve", **consents)
     db.run(close_round, act_as(demo.STAFF_EMAIL), round_id=vote.id)
     click_button(client, demo.OFFICER_EMAIL)
-    refusal_form = read_form(client.get(f"/rounds/{vote.id}").text, "refuse-password")
+    refusal_form = Page(client.get(f"/rounds/{vote.id}").text).find_form("refuse-password").values
     assert refusal_form["refuse-password"] == scenario.PASSWORD
     confirm(demo.OFFICER_EMAIL, f"/rounds/{vote.id}/issue", page=f"/rounds/{vote.id}")
 
@@ -306,7 +294,7 @@ def test_demo_front_page_links_to_member_sign_in_signer_email_and_verification(a
     assert "This file is genuine" in client.get("/demo/verify").text
     assert client.get("/demo/verify", headers={"Via": "1.1 proxy"}).status_code == 404
 
-    client.post("/sign-in/demo", data=read_form(front_page, "user"))
+    client.post("/sign-in/demo", data=Page(front_page).find_form("user").values)
     assert load_session(client).email == demo.FEATURED_EMAILS[1]
 
 

@@ -22,7 +22,7 @@ from portal.signoffs.requests.service import request_signature
 from portal.signoffs.rounds.freezing import preview_issuance
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.roll import digest_roll
-from tests.support.client import hidden_fields
+from tests.support.client import hidden_fields, read_form
 from tests.support.factories import configure
 from tests.support.installations import MemoryFileStore
 from tests.support.queued_mail import list_mail
@@ -54,8 +54,7 @@ def confirm_new_name(scenario, at=None):
 
 
 def press_confirm(client, path):
-    (form,) = lxml.html.fromstring(client.get(path).text).xpath("//form[contains(., 'Confirm name')]")
-    return client.post(form.action, data=dict(form.form_values()), follow_redirects=True).text
+    return click(client, client.get(path), "Confirm name").text
 
 
 def confirm_from_email(site, round_id):
@@ -64,7 +63,7 @@ def confirm_from_email(site, round_id):
 
     def submit(page, **fields):
         form = lxml.html.fromstring(page.text).xpath("//form[contains(@action, '/resume')]")[0]
-        return client.post(form.action, data=dict(form.form_values()) | fields)
+        return client.post(form.action, data=read_form(form) | fields)
 
     page = submit(client.get(f"{link}?next=/rounds/{round_id}/name"), do="resend")
     path = submit(page, email_code=read_secrets("signoffs/code")[-1]["code"]).location

@@ -65,10 +65,21 @@ def read_form(form: HtmlElement) -> dict[str, Any]:
     return fields
 
 
+_HIDDEN = "//input[@type='hidden'][@name!='next']"
+
+
 def hidden_fields(html: str) -> dict[str, str]:
     """Return the hidden fields of all forms on a page, except ``next``."""
-    fields = lxml.html.fromstring(html or "<p>").xpath("//input[@type='hidden'][@name!='next']")
-    return {field.name: field.get("value", "") for field in fields}
+    return _read_inputs(html, _HIDDEN)
+
+
+def read_defaults(html: str) -> dict[str, str]:
+    """Return a page's `hidden_fields`, and the boxes and radio buttons that are checked."""
+    return _read_inputs(html, f"{_HIDDEN} | //input[@name][@checked]")
+
+
+def _read_inputs(html: str, xpath: str) -> dict[str, str]:
+    return {field.name: field.get("value", "") for field in Page(html).html.xpath(xpath)} if html else {}
 
 
 def read_token(html: str) -> str:

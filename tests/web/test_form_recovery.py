@@ -1,6 +1,5 @@
 """Forms submitted after a seat change or session expiry never act for the wrong member or lose input."""
 
-import html
 import io
 import re
 from datetime import UTC, datetime, timedelta
@@ -20,7 +19,7 @@ from portal.members.seats import service as seats_service
 from portal.members.seats.service import end_seat, list_person_seats, seat_for_session
 from portal.web.form_recovery import SavedForm, capture_form
 from tests.support import html_checks
-from tests.support.client import get_token
+from tests.support.client import Page, get_token
 from tests.support.factories import PASSWORD, create_association, make_member
 from tests.support.sessions import AccountBrowser, next_code
 
@@ -56,13 +55,8 @@ def browser(association_app, person):
 
 def fields_of(text, action):
     """Return the hidden fields of the form with this action."""
-    form = re.search(rf'<form method="post"[^>]*action="{re.escape(action)}".*?</form>', text, re.DOTALL)
-    assert form, text
-    inputs = re.findall(r'<input[^>]*type="hidden"[^>]*>', form.group())
-    return {
-        re.search(r'name="([^"]+)"', tag).group(1): html.unescape(re.search(r'value="([^"]*)"', tag).group(1))
-        for tag in inputs
-    }
+    form, *_ = Page(text).html.xpath("//form[@method='post'][@action=$action]", action=action)
+    return {field.name: field.value for field in form.xpath(".//input[@type='hidden']")}
 
 
 def open_form_then_switch_seat(browser, person):

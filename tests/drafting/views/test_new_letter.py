@@ -21,7 +21,7 @@ from portal.drafting.imports.service import create_imported_letter
 from portal.drafting.prosemirror import EditorMode, source_to_json
 from portal.drafting.visibility import Audience
 from tests.support.app import client_of
-from tests.support.client import submit
+from tests.support.client import read_form, submit
 from tests.support.drafting.letters import ENGLISH, GERMAN, export_to_word, import_document
 from tests.support.html_checks import page, text_of
 from tests.support.scenarios.shared_draft import get_form_fields
@@ -69,7 +69,7 @@ def test_a_pasted_letter_opens_in_the_editor_after_its_parts_are_shown(staff, sc
     dated = GERMAN.replace("**Betreff", "4. Mai 2026\n\n**Betreff")
     forms = lxml.html.fromstring(start(staff, scenario, text=dated).text).forms
     (form,) = (form for form in forms if "detected" in form.inputs)
-    path, fields = f"/campaigns/{scenario.campaign_id}/letters/new", dict(form.form_values())
+    path, fields = f"/campaigns/{scenario.campaign_id}/letters/new", read_form(form)
     editor = staff.post(path, data=fields).location
     scenario.letter_id = editor.split("/")[-2]
     assert "{#" not in staff.get(editor).text

@@ -22,6 +22,7 @@ from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.rounds.closing import close_round
 from portal.status import progress, todo
 from tests.support.app import client_of, create_test_app
+from tests.support.client import read_form
 from tests.support.scenario import CONSENTS
 
 pytestmark = pytest.mark.scenario(count=4, officers=1)
@@ -144,7 +145,7 @@ def test_merged_company_withdraws_only_the_selected_signatures(scenario, install
 
     app = create_test_app(tmp_path)
     client = client_of(app, signatory(scenario, 0))
-    old_tab = dict(open_form().form_values())
+    old_tab = read_form(open_form())
     merge(scenario, 1, 0)
     for selected in ([], [competitor], [named, competitor]):
         page = client.post(path, data={**old_tab, "signatures": selected}).text
@@ -153,12 +154,12 @@ def test_merged_company_withdraws_only_the_selected_signatures(scenario, install
     form = open_form()
     assert form.xpath(".//input[@name='signatures'][not(@checked)]/@value") == [named, unnamed]
     for _ in range(2):
-        assert client.post(path, data=dict(form.form_values(), signatures=named)).status_code == 303
+        assert client.post(path, data=dict(read_form(form), signatures=named)).status_code == 303
     client.post(path, data=old_tab)
     assert get_total() == 2
 
     assert path in client.get(f"/rounds/{issue.round_id}/sign").text
-    client.post(path, data=dict(open_form().form_values(), signatures=unnamed))
+    client.post(path, data=dict(read_form(open_form()), signatures=unnamed))
     assert get_total() == 1
 
 

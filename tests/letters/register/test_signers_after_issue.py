@@ -4,7 +4,6 @@ from datetime import timedelta
 
 import lxml.html
 import pytest
-from werkzeug.datastructures import MultiDict
 
 from portal import db
 from portal.core.actor import system_actor
@@ -22,7 +21,7 @@ from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.signed_works.entries import list_entries
 from tests.support.actors import anonymous_actor
 from tests.support.app import client_of
-from tests.support.client import submit
+from tests.support.client import read_form, submit
 from tests.support.letters.issued import (
     SILENT,
     is_accessible,
@@ -195,7 +194,7 @@ def test_signer_with_emailed_code_can_use_every_link_on_an_issued_letter(issued_
 
     withdrawal_path = f"/rounds/{issued_by_link.issue.round_id}/withdraw"
     form = lxml.html.fromstring(client.get(withdrawal_path).text).xpath("//main//form")[0]
-    assert is_accessible(client, client.post(withdrawal_path, data=dict(form.form_values())).location)
+    assert is_accessible(client, client.post(withdrawal_path, data=read_form(form)).location)
     assert issued_by_link.run(letters.get_addenda, name="public").gone == 1
 
 
@@ -276,10 +275,10 @@ def test_supplement_asks_the_known_signer_of_a_company_that_never_answered(issue
     form = next(
         form for form in lxml.html.fromstring(staff.get(signers).text).forms if "lines" in form.inputs
     )
-    review = staff.post(signers, data=MultiDict([*form.form_values(), ("continue", "1")])).location
+    review = staff.post(signers, data=read_form(form) | {"continue": "1"}).location
     form = next(form for form in lxml.html.fromstring(staff.get(review).text).forms if "seen" in form.inputs)
     before = list_recipients("signoffs/request")
-    assert staff.post(review, data={**dict(form.form_values()), "send": "1"}).status_code == 303
+    assert staff.post(review, data={**read_form(form), "send": "1"}).status_code == 303
     assert list_recipients("signoffs/request") == sorted([*before, SILENT])
 
 
@@ -310,12 +309,12 @@ def test_expired_download_link_offers_a_new_link_to_the_current_signer_only(app,
     monkeypatch.setattr("portal.signoffs.requests.links.VALID_AFTER_DEADLINE", timedelta(days=-365))
     client = app.test_client()
     (form,) = lxml.html.fromstring(client.get(path).text).xpath("//main//form")
-    assert client.post(form.action, data=dict(form.form_values())).status_code == 200
+    assert client.post(form.action, data=read_form(form)).status_code == 200
     monkeypatch.undo()
     assert client.get(path.replace("/download/", "/sign/")).status_code == 404
     send_request(issued_by_link.scenario, "successor@company.example")
     assert form.action not in client.get(path).text
-    assert client.post(form.action, data=dict(form.form_values())).status_code == 404
+    assert client.post(form.action, data=read_form(form)).status_code == 404
 
 
 def test_company_that_withdrew_is_not_told_of_the_publication(issued_by_link):

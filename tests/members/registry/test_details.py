@@ -13,6 +13,7 @@ from portal.members.models import Member
 from portal.members.registry.export import write_members_csv
 from portal.members.registry.service import load_member
 from portal.members.registry.spreadsheet import read_members_csv
+from tests.support.client import read_form
 from tests.support.factories import AT, make_member
 
 DETAILS = {key: f"First {key}" for key in MEMBER_DETAILS}
@@ -37,7 +38,7 @@ def test_details_are_entered_and_shown(registrar):
         lxml.html.fromstring(registrar.get(f"{path}/edit")).xpath("//main//form")[0],
     )
     assert [text for text in DETAILS.values() if text not in page] == []
-    assert DETAILS.items() <= dict(form.form_values()).items()
+    assert DETAILS.items() <= read_form(form).items()
 
 
 def test_details_survive_a_merge_and_an_export(database):

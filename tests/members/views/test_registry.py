@@ -15,6 +15,7 @@ from portal.members.registry.saved_columns import get_saved_columns
 from portal.members.registry.service import get_association, list_members
 from portal.members.seats.service import list_seats, load_seat
 from tests.support import html_checks
+from tests.support.client import read_form
 from tests.support.factories import PASSWORD, make_member
 from tests.support.members.invitations import read_invitation_tokens
 from tests.support.members.registry import NOW, sign_in_member_user
@@ -93,9 +94,8 @@ def preview_lines(staff, lines):
 
 def submit_preview(staff, page, action=None, **changes):
     html_checks.page(page)
-    form, data = lxml.html.fromstring(page).get_element_by_id("import"), {}
-    for name, value in form.form_values():
-        data.setdefault(name, []).append(value)
+    form = lxml.html.fromstring(page).get_element_by_id("import")
+    data = read_form(form)
     return staff.client.post(action or form.action, data=data | changes, follow_redirects=True).text
 
 

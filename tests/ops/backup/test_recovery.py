@@ -44,7 +44,7 @@ from portal.signoffs.rounds import closing
 from tests.letters.authorities import FakeAuthorities
 from tests.support.actors import system_now
 from tests.support.app import client_of
-from tests.support.client import submit
+from tests.support.client import read_form, submit
 from tests.support.databases import stamp_revision
 from tests.support.issuing import carry_and_issue
 from tests.support.members.invitations import invite
@@ -390,7 +390,7 @@ def test_restored_letter_is_issued_only_after_confirmation(
     page = client.get(path)
     for checked in ("", "1"):
         (form,) = html.fromstring(page.text).xpath("//form[.//*[@name='answers_checked']]")
-        fields = dict(form.form_values()) | dict.fromkeys(form.xpath(".//*[@type='checkbox']/@name"), "1")
+        fields = read_form(form) | dict.fromkeys(form.xpath(".//*[@type='checkbox']/@name"), "1")
         fields.update(answers_checked=checked)
         page = client.post(form.action, data=fields)
         assert bool(db.fetch(letters.find_letter_issue, scenario.letter_id)) == bool(checked)

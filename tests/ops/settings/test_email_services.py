@@ -23,6 +23,7 @@ from portal.ops.settings.store import Section
 from portal.ops.system.records import get_records
 from tests.support.actors import system_now
 from tests.support.app import create_test_app
+from tests.support.client import read_form
 from tests.support.factories import PASSWORD, add_staff, create_association
 from tests.support.microsoft import use_microsoft
 from tests.support.notifications.relay import MailServer, running_mail_server
@@ -154,7 +155,7 @@ def test_earlier_settings_are_saved_again_unchanged(
     store_values(settings, values)
     [form] = html.fromstring(browser.get(PAGE)).xpath("//form[@class='stack']")
     assert form.action == f"{PAGE}?service={service_name}"
-    browser.post(form.action, **dict(form.form_values()))
+    browser.post(form.action, **read_form(form))
     assert load_stored(settings) == values
 
 

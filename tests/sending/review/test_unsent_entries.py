@@ -34,7 +34,7 @@ def test_entries_survive_editing_the_letter_and_are_sent(office, staff, path):
         "rule.1.kind": ["must_include"],
         "rule.1.members": [office.members["Acme, Inc."]],
     }
-    leave(staff, path, message="Please sign soon", **read_review_form(page) | entries)
+    leave(staff, path, **read_review_form(page) | entries | {"message": "Please sign soon"})
     office.edit("keep the fees", "cut the fees")
     response = staff.get(path)
     fields = read_review_form(response.text)

@@ -20,6 +20,7 @@ from portal.sending.drafts import save_signers, suggest_signers
 from portal.sending.signers import Signer
 from portal.signoffs.requests import service as requests
 from tests.support.actors import make_actor
+from tests.support.client import read_form
 from tests.support.queued_mail import read_mail
 from tests.support.scenarios.office import JANE
 from tests.support.scenarios.voting_site import Site
@@ -46,7 +47,7 @@ def test_pasted_contact_fills_signers(app, office):
     preview = site.post(office.staff, "/members/import", 200, lines=LINE).text
     assert "Bob Ray" in preview
     form = lxml.html.fromstring(preview).get_element_by_id("import")
-    fields = dict(form.form_values()) | {"change-people": "yes"}
+    fields = read_form(form) | {"change-people": "yes"}
     site.post(office.staff, form.action, page="/members/import", **fields)
     path, button = f"/drafts/{office.letter.id}/signers", {"select-all": "1"}
     page = site.post(office.staff, path, 200, **button).text

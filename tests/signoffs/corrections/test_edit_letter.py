@@ -28,7 +28,7 @@ from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from tests.support.actors import make_actor
 from tests.support.campaigns import change_recipient
-from tests.support.client import Page
+from tests.support.client import Page, read_form
 from tests.support.notifications.queue import enter_server
 from tests.support.queued_mail import read_mail
 from tests.support.scenarios.office import JANE
@@ -211,7 +211,7 @@ def test_edit_of_approved_letter_is_saved_and_leads_to_reopening(office_site):
     page = vote.edit("fees", "fees")
     (form,) = lxml.html.fromstring(page.text).xpath("//form[.//*[@name='deadline']]")
     back = office_site.client(vote.staff).post(
-        page.request.full_path, data=dict(form.form_values()), follow_redirects=True
+        page.request.full_path, data=read_form(form), follow_redirects=True
     )
     assert "Propose correction" in back.text
 
@@ -237,7 +237,7 @@ def test_common_typos_lead_to_the_correction_page(office_site, is_closed):
     page = vote.edit(written, intended)
     if is_closed:
         (form,) = lxml.html.fromstring(page.text).xpath("//form[.//*[@name='deadline']]")
-        data = dict(form.form_values())
+        data = read_form(form)
         page = office_site.client(vote.staff).post(page.request.full_path, data=data, follow_redirects=True)
     assert page.request.path == f"{vote.draft}/edited"
     assert "2 signatures will be kept" in page.text
@@ -340,7 +340,7 @@ def test_exhibit_added_during_signing_is_sent_without_rewording_the_letter(vote)
 
 def submit_editor(vote, page, **changes):
     (form,) = lxml.html.fromstring(page).xpath("//form[.//*[@name='saved_recipient']]")
-    data = dict(form.form_values()) | changes
+    data = read_form(form) | changes
     return vote.site.client(vote.staff).post(f"{vote.draft}/edit", data=data, follow_redirects=True).text
 
 
@@ -414,9 +414,7 @@ def test_greeting_with_the_old_name_is_pointed_out(office_site, person, is_repor
 def save_settings(vote, **changes):
     path = f"/campaigns/{vote.round.campaign_id}/edit"
     (form,) = lxml.html.fromstring(vote.site.get(vote.staff, path)).xpath("//form[.//*[@name='address']]")
-    saved = vote.site.client(vote.staff).post(
-        path, data=dict(form.form_values()) | changes, follow_redirects=True
-    )
+    saved = vote.site.client(vote.staff).post(path, data=read_form(form) | changes, follow_redirects=True)
     assert "Letter settings saved" in saved.text
     return saved.text
 

@@ -24,6 +24,7 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.recipients import list_letter_signers
 from tests.support.actors import anonymous_actor
 from tests.support.arguments import sending_arguments
+from tests.support.client import read_form
 from tests.support.factories import configure
 from tests.support.letters.issued import SILENT, is_accessible
 from tests.support.rows import execute
@@ -85,7 +86,7 @@ def undo_on_letter(letter_id):
 def read_approval(issued, token):
     """Return the fields with which the link's page approves the letter."""
     (form,) = lxml.html.fromstring(issued.open_link(token)).find_class("signing")
-    return {**dict(form.form_values()), "title": "Counsel", "naming": "unnamed", "text": "y", "mandate": "y"}
+    return {**read_form(form), "title": "Counsel", "naming": "unnamed", "text": "y", "mandate": "y"}
 
 
 def post_with_code(issued, token, fields):
@@ -196,7 +197,7 @@ def test_link_prefers_its_supplement_and_announces_a_follow_up(issued):
     visitor = issued.app.test_client()
     page = lxml.html.fromstring(issued.open_link(issued.token, visitor))
     (form,) = page.xpath("//form[contains(., 'Go to the letter in your email')]")
-    code_page = lxml.html.fromstring(visitor.post(form.action, data=dict(form.form_values())).text)
+    code_page = lxml.html.fromstring(visitor.post(form.action, data=read_form(form)).text)
     assert code_page.xpath("//form[.//@name='email_code']//input[@name='letter']/@value") == [original]
 
 
@@ -204,7 +205,7 @@ def withdraw(client, issued):
     path = f"/rounds/{issued.issue.round_id}/withdraw"
     assert path in client.get(f"/drafts/{issued.issue.letter_id}/current", follow_redirects=True).text
     (form,) = lxml.html.fromstring(client.get(path).text).xpath("//main//form")
-    assert client.post(path, data=dict(form.form_values())).status_code == 303
+    assert client.post(path, data=read_form(form)).status_code == 303
 
 
 @pytest.mark.both_databases

@@ -20,6 +20,7 @@ from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.rounds.extension import extend_round
 from portal.works.lists.service import replace_rows
 from tests.support.actors import anonymous_actor
+from tests.support.client import read_form
 from tests.support.factories import configure
 from tests.support.queued_mail import list_mail, read_mail
 from tests.support.scenarios.link_signer import actor_at
@@ -55,7 +56,7 @@ def test_colleague_is_told_who_signs_and_cannot_answer(app, sent):
     omar = LinkVisitor(app, OMAR)
     assert "Its signer is Jane Smith" in omar.text
     assert "Approve and sign" not in omar.text
-    answer = dict(LinkVisitor(app).html.get_element_by_id("answer-form").form_values())
+    answer = read_form(LinkVisitor(app).html.get_element_by_id("answer-form"))
     token = omar.html.xpath("//input[@name='csrf_token']/@value")[0]
     answer |= {"csrf_token": token, "decision": "decline", "reason": "No", "task": "sign"}
     assert "Only your company’s signer" in omar.client.post(omar.link, data=answer).text

@@ -28,7 +28,7 @@ from portal.works.claims.emails import ask_claimants, find_askable_claims
 from portal.works.submissions.review import return_submission
 from tests.support.actors import anonymous_actor
 from tests.support.arguments import circulation_arguments
-from tests.support.client import submit
+from tests.support.client import read_form, submit
 from tests.support.drafting.word_editor import read_part
 from tests.support.factories import configure
 from tests.support.queued_mail import read_secret
@@ -213,9 +213,9 @@ def test_signer_answers_own_claim_but_cannot_read_another_companys_list(office, 
 
 def pass_code_step(client, form, **button):
     """Submit a link's form, enter the emailed code, and return the page that follows."""
-    html = client.post(form.action, data=dict(form.form_values()) | button).text
+    html = client.post(form.action, data=read_form(form) | button).text
     form = lxml.html.fromstring(html).get_element_by_id("answer-form")
-    values = dict(form.form_values()) | {"email_code": read_secret("signoffs/code")["code"]}
+    values = read_form(form) | {"email_code": read_secret("signoffs/code")["code"]}
     return client.post(form.action, data=values, follow_redirects=True).text
 
 
@@ -265,7 +265,7 @@ def test_link_gives_the_word_file_at_once_and_a_named_page_after_the_code(app, o
     assert b"Harbour fees" in read_part(client.get(f"{link}/preview.pdf?as=docx").data, "word/document.xml")
     target = f"/campaigns/{office.letter.campaign_id}/works"
     (form,) = lxml.html.fromstring(client.get(f"{link}?next={target}").text).xpath("//main//form")
-    values = dict(form.form_values())
+    values = read_form(form)
     assert "Confirm your identity" in client.post(form.action, data=values | {"do": "resend"}).text
     values["email_code"] = read_secret("signoffs/code")["code"]
     assert client.post(form.action, data=values).location == target

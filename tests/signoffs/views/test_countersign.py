@@ -19,7 +19,7 @@ from portal.signoffs.countersigning.service import preview_countersignature
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.rounds.freezing import preview_issuance
 from portal.signoffs.rounds.reopening import reopen_round
-from tests.support.client import hidden_fields
+from tests.support.client import hidden_fields, read_form
 from tests.support.queued_mail import read_mail
 from tests.support.sessions import restore_step_up
 
@@ -112,7 +112,7 @@ def change_request(site):
     path = f"/rounds/{site.scenario.carry().id}"
     page = lxml.html.fromstring(site.get(site.scenario.officers[0], path))
     (form,) = page.xpath("//form[.//*[@name='refuse-reason']]")
-    return path, {**dict(form.form_values()), "refuse-reason": "Change adn to and."}
+    return path, {**read_form(form), "refuse-reason": "Change adn to and."}
 
 
 def test_officers_default_request_for_changes_keeps_the_signatures(site, change_request):

@@ -11,15 +11,9 @@ from portal.campaigns.participation import ensure_joined
 from portal.core.actor import system_actor
 from portal.rehearsal.scenario import PASSWORD
 from portal.signoffs.rounds.closing import cancel_round, close_due_rounds
-from tests.support.client import hidden_fields
+from tests.support.client import hidden_fields, read_defaults
 from tests.support.scenario import STRICT
-from tests.support.scenarios.link_signer import (
-    Signer,
-    get_answer,
-    read_defaults,
-    read_secrets,
-    request_signer,
-)
+from tests.support.scenarios.link_signer import Signer, get_answer, read_secrets, request_signer
 from tests.support.scenarios.voting_site import SIGN, open_vote
 from tests.support.signoffs.requests import EMAIL, prove_address
 

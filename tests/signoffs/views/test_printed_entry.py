@@ -23,7 +23,8 @@ from portal.members.registry.service import get_member
 from portal.ops.backup.file_refs import list_required_digests
 from portal.signoffs.answers.entry import build_entry, describe_signer
 from portal.signoffs.rounds import freezing
-from tests.support.scenarios.link_signer import get_answer, read_defaults, request_signer
+from tests.support.client import read_defaults
+from tests.support.scenarios.link_signer import get_answer, request_signer
 from tests.support.scenarios.voting_site import open_vote
 
 SIGNERS = {"presentation": {"signatories": "signers"}}

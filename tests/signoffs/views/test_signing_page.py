@@ -10,9 +10,9 @@ from portal import db
 from portal.campaigns import participation
 from portal.signoffs.rounds.closing import cancel_round
 from portal.works.submissions.latest import get_latest_submission
-from tests.support.client import hidden_fields
+from tests.support.client import hidden_fields, read_defaults
 from tests.support.pdf.poppler import extract_pdf_text
-from tests.support.scenarios.link_signer import get_answer, read_defaults
+from tests.support.scenarios.link_signer import get_answer
 from tests.support.scenarios.voting_site import SIGN, open_vote
 from tests.support.signoffs.requests import set_invited
 from tests.support.stubs import replace_function

@@ -13,6 +13,7 @@ from portal.signoffs.views import waiting_forms
 from portal.web.installation import TEMP_FILES_KEY
 from portal.web.unsent_forms import read_entries
 from tests.signoffs.views.browsing import open_link
+from tests.support.client import read_form
 from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
 from tests.support.signoffs.requests import request_signature
 from tests.support.stubs import replace_function
@@ -38,7 +39,7 @@ def enter_first_code(page):
 def test_reopened_link_has_the_whole_answer_and_sends_nothing(site, round_id, link):
     link.press("Approve and sign", **TYPED)
     page = link.open(link.path)
-    sent = dict(page.html.get_element_by_id("answer-form").form_values())
+    sent = read_form(page.html.get_element_by_id("answer-form"))
     assert {name: sent.get(name) for name in TYPED} == TYPED
     assert (len(read_secrets("signoffs/code")), get_answer(site, round_id)) == (1, None)
     enter_first_code(page)

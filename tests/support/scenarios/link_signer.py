@@ -18,7 +18,7 @@ from portal.web.context import current_actor
 from portal.wiring.current_user import load_user
 from portal.works.submissions.latest import get_latest_submission
 from tests.support.actors import anonymous_actor
-from tests.support.client import hidden_fields, require_status
+from tests.support.client import hidden_fields, read_defaults, require_status
 from tests.support.queued_mail import list_message_rows
 from tests.support.rows import update
 from tests.support.signoffs.requests import EMAIL, request_signature, set_invited, start_code_session
@@ -69,12 +69,6 @@ def round_id(site, monkeypatch):
     vote_id = site.scenario.open(deadline=deadline, visibility=Visibility.names, requests=False).id
     set_invited(site)
     return vote_id
-
-
-def read_defaults(page):
-    """Return what a browser would post if the user changed nothing."""
-    checked = re.findall(r'<input[^>]* checked [^>]*name="(\w+)"[^>]*value="([^"]*)"', page)
-    return hidden_fields(page) | dict(checked)
 
 
 def get_answer(site, round_id, n=0):

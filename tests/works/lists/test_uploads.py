@@ -5,9 +5,7 @@ import zlib
 from dataclasses import replace
 from datetime import UTC, datetime
 
-import lxml.html
 import pytest
-from werkzeug.datastructures import MultiDict
 
 from portal import db
 from portal.core.errors import Forbidden, StaleDataError
@@ -22,7 +20,7 @@ from portal.works.lists.service import get_draft_works, undo_last_change
 from portal.works.lists.uploads import confirm_upload, get_upload_preview
 from portal.works.models import Upload
 from tests.support.app import client_with_new_seat
-from tests.support.client import submit
+from tests.support.client import Page, submit
 from tests.support.workbooks import build_xlsx
 from tests.support.works.sample_lists import WorksListPage
 
@@ -164,9 +162,7 @@ def test_invalid_rows_block_submission_until_fixed_or_removed(member):
 def fix_first_row(member, **changes):
     """Submit the first invalid row's form as a browser would, and return the list's works."""
     path = f"{member.home}/mend/1"
-    (form,) = lxml.html.fromstring(member.client.get(path).text).xpath("//form[.//*[@name='share']]")
-    fields = MultiDict([pair for pair in form.form_values() if pair[0] not in changes] + [*changes.items()])
-    assert member.client.post(path, data=fields).status_code == 303
+    assert Page(member.client.get(path)).find_form("share").send(member.client, **changes).status_code == 303
     return list(db.read(get_draft_works, member.scenario.one, **member.scope()))
 
 
