@@ -20,6 +20,7 @@ pytest_plugins = [
     "tests.support.log",
     "tests.support.members.invitations",
     "tests.support.members.registry",
+    "tests.support.migration_cache",
     "tests.support.network",
     "tests.support.notifications.relay",
     "tests.support.ops.settings_pages",

@@ -43,7 +43,7 @@ def baseline(request: pytest.FixtureRequest, run_folder: Path) -> Baseline:
 
 
 @pytest.fixture
-def open_app(baseline: Baseline, tmp_path: Path) -> Iterator[Callable[..., Flask]]:
+def open_app(baseline: Baseline, tmp_path: Path, replayed_migrations: None) -> Iterator[Callable[..., Flask]]:
     """Return a function that starts the application on the test's data folder, with extra settings.
 
     The clock is set to an hour after the baseline was written, so its tokens, vote and seal never expire.
