@@ -19,6 +19,8 @@ from portal.works.formats.row_validation import RowProblem
 from tests.support.table_imports import read_table
 from tests.support.workbooks import build_xlsx
 
+pytestmark = pytest.mark.usefixtures("read_workbooks_in_process")
+
 
 def select(sheet):
     return ImportChoices(file=ReadOptions(sheet=sheet))

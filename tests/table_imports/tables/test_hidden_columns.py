@@ -22,6 +22,8 @@ from tests.support.workbooks import (
     xlsx_sheet,
 )
 
+pytestmark = pytest.mark.usefixtures("read_workbooks_in_process")
+
 ROWS = [["Title", "Author", "Year"], ["Fog", "Jane Realname", "2001"]]
 BOTH_SHEETS = ReadOptions(sheet="Sheet1/Sheet2")
 

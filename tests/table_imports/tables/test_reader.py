@@ -13,6 +13,8 @@ from portal.table_imports.tables.reader import choose_sheet, map_table
 from portal.table_imports.tables.schema import TableField, TableSchema
 from tests.support.table_imports import read_table
 
+pytestmark = pytest.mark.usefixtures("read_workbooks_in_process")
+
 SCHEMA = TableSchema(
     name="test",
     fields=(

@@ -1,4 +1,4 @@
-"""Fixtures for the spreadsheet readers."""
+"""Fixtures for the spreadsheet and table readers."""
 
 import io
 import subprocess
