@@ -25,6 +25,8 @@ COMPUTED_FIELDS = {"quorum": {"missing"}}
 """Fields that hold the application's current wording, by the last segment of the path."""
 UNRELATED_PAGES = ("/help", "/privacy", "/sign-in", "/verify", "/inbox", "/api", "/clauses", "/account")
 """Pages that show none of a release's stored JSON."""
+REPEATED_PAGES = ("/members?", "/messages?", "/settings/email?")
+"""Variants that show nothing stored besides what the page without a query shows."""
 MEMBER_SEAT = sa.text(
     "SELECT id, person_id FROM seat WHERE member_id IS NOT NULL AND ended_at IS NULL ORDER BY id"
 )
@@ -72,9 +74,10 @@ def assert_data_intact(app, baseline):
     return staff
 
 
-def assert_pages_open(client, starts):
+def assert_pages_open(client, starts, *skipped):
     """Crawl one page of each kind. A key that an older record lacks fails as an undefined value."""
-    answers = crawl(client, starts, alike_pages=1, skipped_prefixes=UNRELATED_PAGES).answers
+    skipped += UNRELATED_PAGES + REPEATED_PAGES
+    answers = crawl(client, starts, alike_pages=1, skipped_prefixes=skipped).answers
     assert not [url for url, response in answers.items() if response.status_code >= 500]
     assert answers[starts[0]].status_code != 404
 
@@ -172,9 +175,10 @@ def test_backup_of_an_earlier_release_restores_into_sqlite_and_its_pages_open(op
         app.extensions["rensho-worker"]().drain()
         signer.submit(email_code=find_in_outbox(tmp_path / "data" / "outbox", "", CODE_PATTERN))
         assert_pages_open(signer.client, [signer.response.request.full_path])
-        for link in links[1:]:
-            if app.test_client().get(link).status_code != 404:  # Staff ended some of them.
-                assert_pages_open(app.test_client(), [link])
+        # Staff ended some of the links. All of them lead to the same public letters.
+        others = [link for link in links[1:] if app.test_client().get(link).status_code != 404]
+        for index, link in enumerate(others):
+            assert_pages_open(app.test_client(), [link], *(["/letters/"] if index else []))
     assert seat or links
 
 
