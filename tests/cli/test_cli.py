@@ -447,7 +447,7 @@ def test_up_reports_a_port_that_is_already_in_use(tmp_path, occupant):
             listener.listen()
             result = run_up(tmp_path / "data", listener.getsockname()[1])
     else:
-        with running_portal(tmp_path / "first") as running:
+        with running_portal(tmp_path / "first", fast=True) as running:
             result = run_up(tmp_path / "data", int(running.url.rpartition(":")[2]))
     assert result.returncode == 1
     assert re.search(r"^Port \d+ is unavailable .* PORT=\d+$", result.stderr, re.MULTILINE)

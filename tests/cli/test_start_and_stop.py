@@ -71,7 +71,7 @@ def test_server_is_ready_on_a_database_one_revision_ahead(data: Path):
 
 
 @pytest.mark.integration
-def test_startup_probe_and_container_health_check_ignore_http_proxy(tmp_path: Path):
+def test_startup_probe_and_container_health_check_ignore_http_proxy(data: Path):
     port, proxy = (
         free_port(),
         {"http_proxy": f"http://127.0.0.1:{free_port()}", "no_proxy": "", "NO_PROXY": ""},
@@ -79,7 +79,7 @@ def test_startup_probe_and_container_health_check_ignore_http_proxy(tmp_path: Pa
     health_check = dict(read_instructions("Containerfile"))["HEALTHCHECK"].partition(" CMD ")[2]
     _python, *arguments = json.loads(health_check)
     # The probe gives up after 30 seconds, and start-up then continues.
-    with running_portal(tmp_path / "var", port=port, workers=1, seconds=29, **proxy):
+    with running_portal(data, port=port, workers=1, seconds=29, **proxy):
         result = subprocess.run(
             [sys.executable, *arguments], env=build_environment(PORT=str(port), **proxy), check=False
         )
@@ -151,8 +151,8 @@ def default_sighup() -> Iterator[None]:
         pytest.param(signal.SIGINT, marks=pytest.mark.soak),  # test_cli.py also interrupts a server.
     ],
 )
-def test_server_stops_responding_after_a_termination_signal(tmp_path: Path, signal_number: signal.Signals):
-    with running_portal(tmp_path / "var") as running:
+def test_server_stops_responding_after_a_termination_signal(data: Path, signal_number: signal.Signals):
+    with running_portal(data) as running:
         assert is_responding(running.url)
         os.kill(running.pid, signal_number)
         time.sleep(0.2)
@@ -186,8 +186,10 @@ def list_live_processes(group: int) -> list[Path]:
 @pytest.mark.integration
 @pytest.mark.skipif(sys.platform != "linux", reason="Reads /proc.")
 @pytest.mark.parametrize("start", [("-m", "portal"), ("-c", UP_WITH_EXEC)], ids=["fork", "exec"])
-def test_no_server_process_outlives_a_killed_first_process(tmp_path: Path, start: tuple[str, str]):
-    env = build_environment(RENSHO_DATA=str(tmp_path / "var"), PORT=str(free_port()))
+def test_no_server_process_outlives_a_killed_first_process(
+    data: Path, tmp_path: Path, start: tuple[str, str]
+):
+    env = build_environment(RENSHO_DATA=str(data), PORT=str(free_port()))
     with running_server([sys.executable, *start, "up", "--workers", "1"], tmp_path / "log", env) as first:
         (web,) = map(int, Path(f"/proc/{first.pid}/task/{first.pid}/children").read_text().split())
         assert len(list_live_processes(web)) > 1
