@@ -1,6 +1,7 @@
 """A pytest plugin that caches or shortens the rendering, sealing and verification of PDFs."""
 
 import json
+import os
 import pickle
 import shutil
 import signal
@@ -138,20 +139,21 @@ def cached_receipts(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.fixture(scope="session", autouse=True)
 def forked_sandboxes() -> Iterator[None]:
     """Fork each PDF sandbox from `tests.support.sandbox_server`, which saves a second, except in the soak."""
-    idle_servers: dict[str, list[subprocess.Popen]] = defaultdict(list)
+    idle_servers: dict[tuple[str, int], list[subprocess.Popen]] = defaultdict(list)
     options = {"cwd": sandbox.PACKAGE_DIR.parent, "env": sandbox.build_child_environment()}
 
     def run_sandbox(command, request: bytes, timeout: float) -> bytes:
         module, *arguments = command[command.index("-m") + 1 :]
+        idle = idle_servers[module, os.getpid()]  # A forked process must not share its parent's pipes.
         try:
-            server = idle_servers[module].pop()
+            server = idle.pop()
         except IndexError:
             start = [sys.executable, "-m", "tests.support.sandbox_server", module]
             server = subprocess.Popen(start, stdin=subprocess.PIPE, stdout=subprocess.PIPE, **options)
         pickle.dump((arguments, request, timeout), server.stdin)
         server.stdin.flush()
         status, output = pickle.load(server.stdout)
-        idle_servers[module].append(server)
+        idle.append(server)
         if status == -signal.SIGALRM:
             raise subprocess.TimeoutExpired(command, timeout)
         if status:
