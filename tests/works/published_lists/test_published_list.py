@@ -106,11 +106,16 @@ class Site:
         return db.read(lambda s, _a: service.list_counted(s, self.check.id, as_of), self.office.staff)
 
 
-def test_member_sees_and_exports_only_its_own_results(office_site):
+@pytest.fixture
+def checked_site(app, office):
+    return Site(app, office)
+
+
+def test_member_sees_and_exports_only_its_own_results(checked_site):
     own = {"Harbour Lights": "Possible match", "Tides": "Identifier match", "'=Unlisted": "Not found"}
-    assert office_site.export(office_site.jane.client) == own
-    assert office_site.export(office_site.staff) == {**own, "Night Ferry": "Possible match"}
-    page = office_site.yui.client.get(office_site.path).text
+    assert checked_site.export(checked_site.jane.client) == own
+    assert checked_site.export(checked_site.staff) == {**own, "Night Ferry": "Possible match"}
+    page = checked_site.yui.client.get(checked_site.path).text
     assert "Night Ferry" in page
     assert not [text for text in ("Harbour Lights", "Tide", "Acme", "Start check") if text in page]
 
@@ -133,12 +138,12 @@ def test_signer_confirms_possible_match_from_emailed_link(app, office, tmp_path,
     assert site.export(client)["Harbour Lights"] == "Confirmed match"
 
 
-def test_edit_form_warns_about_losing_a_match_only_if_the_work_has_one(office_site):
-    jane = office_site.jane
+def test_edit_form_warns_about_losing_a_match_only_if_the_work_has_one(checked_site):
+    jane = checked_site.jane
     submission = db.read(get_works_list, jane.actor, **jane.scope).submission
     db.run(
         return_submission,
-        office_site.office.staff,
+        checked_site.office.staff,
         **jane.scope,
         submission_id=submission.id,
         reason="Incomplete.",
@@ -150,22 +155,22 @@ def test_edit_form_warns_about_losing_a_match_only_if_the_work_has_one(office_si
     ]
 
 
-def test_possible_match_counts_only_if_its_owner_has_confirmed_it_since_the_round_opened(office_site):
-    jane, match_key, hour = office_site.jane, office_site.get_key(office_site.jane), timedelta(hours=1)
+def test_possible_match_counts_only_if_its_owner_has_confirmed_it_since_the_round_opened(checked_site):
+    jane, match_key, hour = checked_site.jane, checked_site.get_key(checked_site.jane), timedelta(hours=1)
     round_opened_at = jane.actor.at + hour
 
     def answer_and_list_counted(actor, *, confirm, scope=jane.scope):
         db.run(service.answer_matches, actor, **scope, keys=[match_key], confirm=confirm)
-        return office_site.list_counted(round_opened_at)
+        return checked_site.list_counted(round_opened_at)
 
     identifier_match_only = {jane.actor.member_id: {service.get_fingerprint(TIDES)}}
-    assert office_site.list_counted(round_opened_at) == identifier_match_only
+    assert checked_site.list_counted(round_opened_at) == identifier_match_only
     with pytest.raises(Forbidden):
-        answer_and_list_counted(office_site.office.staff, confirm=True)
+        answer_and_list_counted(checked_site.office.staff, confirm=True)
     with pytest.raises(NotFound):
-        answer_and_list_counted(office_site.yui.actor, confirm=True)
+        answer_and_list_counted(checked_site.yui.actor, confirm=True)
     with pytest.raises(Conflict):
-        answer_and_list_counted(office_site.yui.actor, confirm=True, scope=office_site.yui.scope)
+        answer_and_list_counted(checked_site.yui.actor, confirm=True, scope=checked_site.yui.scope)
     both_matches = {jane.actor.member_id: set(map(service.get_fingerprint, (TIDES, LIGHTS)))}
     later = replace(jane.actor, at=round_opened_at + hour)
     assert (
@@ -203,11 +208,11 @@ def test_resubmitting_and_checking_again_keep_answers_to_unchanged_works(tmp_pat
 @pytest.mark.parametrize(
     ("confirm", "creators", "line"), [(True, "Reed, Ann", 9), (False, "Reed, Ann", 9), (False, "Reed", 3)]
 )
-def test_answer_from_0_3_about_a_work_with_a_url_survives_new_checks(office_site, confirm, creators, line):
-    jane = office_site.jane
-    office_site.submit(jane, replace(LIGHTS, url="https://acme.example/lights"))
+def test_answer_from_0_3_about_a_work_with_a_url_survives_new_checks(checked_site, confirm, creators, line):
+    jane = checked_site.jane
+    checked_site.submit(jane, replace(LIGHTS, url="https://acme.example/lights"))
     submission_ids = {jane.actor.member_id: db.read(get_works_list, jane.actor, **jane.scope).submission.id}
-    old = replace(office_site.check, id=new_id(), kinds=None, submission_ids=submission_ids)
+    old = replace(checked_site.check, id=new_id(), kinds=None, submission_ids=submission_ids)
     without_url = service.get_fingerprint(LIGHTS)
     match = service.FoundWork(
         member_id=jane.actor.member_id,
@@ -219,15 +224,15 @@ def test_answer_from_0_3_about_a_work_with_a_url_survives_new_checks(office_site
         creators=creators,
         identifier="",
     )
-    db.run(service.save_check, office_site.office.staff, check=old, found=[match])
-    office_site.check = old
+    db.run(service.save_check, checked_site.office.staff, check=old, found=[match])
+    checked_site.check = old
     db.run(
-        service.answer_matches, jane.actor, **jane.scope, keys=[office_site.get_key(jane)], confirm=confirm
+        service.answer_matches, jane.actor, **jane.scope, keys=[checked_site.get_key(jane)], confirm=confirm
     )
     for answer in (confirm, not confirm):
-        office_site.run_check()
-        assert office_site.check.id != old.id
-        assert office_site.export(jane.client) == {
+        checked_site.run_check()
+        assert checked_site.check.id != old.id
+        assert checked_site.export(jane.client) == {
             LIGHTS.title: "Confirmed match" if answer else "Rejected match"
         }
         assert bool(db.fetch(service.list_counted, old.id, jane.actor.at)) is answer
@@ -235,16 +240,16 @@ def test_answer_from_0_3_about_a_work_with_a_url_survives_new_checks(office_site
             service.answer_matches,
             jane.actor,
             **jane.scope,
-            keys=[office_site.get_key(jane)],
+            keys=[checked_site.get_key(jane)],
             confirm=not answer,
         )
 
 
-def test_check_queued_by_0_3_is_run(office_site):
-    campaign_id, digest = office_site.check.campaign_id, office_site.check.file_digest
+def test_check_queued_by_0_3_is_run(checked_site):
+    campaign_id, digest = checked_site.check.campaign_id, checked_site.check.file_digest
     db.run(
         tasks.enqueue_task,
-        office_site.office.staff,
+        checked_site.office.staff,
         kind="works.check",
         key="works.check:queued-by-0.3",
         title=msg("Check works against “%(name)s”", name="Old Shelf"),
@@ -253,47 +258,47 @@ def test_check_queued_by_0_3_is_run(office_site):
             TaskStep(msg("Compare works"), 9, ProgressUnit.rows),
         ),
         payload={**CITATION, "name": "Old Shelf", "campaign_id": campaign_id, "file_digest": digest},
-        onward=NextLink(office_site.path, msg("View results")),
+        onward=NextLink(checked_site.path, msg("View results")),
         given=digest,
     )
-    office_site.app.extensions["rensho-worker"]().drain()
+    checked_site.app.extensions["rensho-worker"]().drain()
     check = db.fetch(service.get_current_check, campaign_id)
     assert (check.name, check.file_digest, check.row_count) == ("Old Shelf", digest, 4)
-    assert office_site.export(office_site.jane.client)["Tides"] == "Identifier match"
+    assert checked_site.export(checked_site.jane.client)["Tides"] == "Identifier match"
 
 
-def test_unusable_list_is_rejected_and_typed_values_are_kept(office_site):
-    response = office_site.upload(b"Title\nHarbour Lights\n")
+def test_unusable_list_is_rejected_and_typed_values_are_kept(checked_site):
+    response = checked_site.upload(b"Title\nHarbour Lights\n")
     assert response.status_code == 422
     assert "needs a column of valid identifiers" in response.text
     assert 'value="shelf.example"' in response.text
-    assert f'<form method="get" action="{office_site.path}"' in response.text
+    assert f'<form method="get" action="{checked_site.path}"' in response.text
 
 
-def test_sql_statement_count_does_not_depend_on_number_of_works(office_site):
+def test_sql_statement_count_does_not_depend_on_number_of_works(checked_site):
     def count_statements(size):
-        office_site.submit(office_site.yui, *(replace(FERRY, published=str(1900 + n)) for n in range(size)))
-        office_site.app.extensions["rensho-worker"]().drain()
+        checked_site.submit(checked_site.yui, *(replace(FERRY, published=str(1900 + n)) for n in range(size)))
+        checked_site.app.extensions["rensho-worker"]().drain()
         with record_statements() as statements:
-            office_site.run_check()
-            for client in (office_site.staff, office_site.yui.client):
-                client.get(office_site.path)
+            checked_site.run_check()
+            for client in (checked_site.staff, checked_site.yui.client):
+                client.get(checked_site.path)
         return sum("works_" in statement for statement in statements)
 
     assert count_statements(2) == count_statements(40)
 
 
-def test_results_name_the_type_of_work_in_the_readers_language(office_site):
-    submit(office_site.yui.client, "/language", on=office_site.path, language="ja")
-    page = office_site.yui.client.get(office_site.path).text
+def test_results_name_the_type_of_work_in_the_readers_language(checked_site):
+    submit(checked_site.yui.client, "/language", on=checked_site.path, language="ja")
+    page = checked_site.yui.client.get(checked_site.path).text
     assert (
         KIND_LABELS[WorkKind.book].render("ja") in page.partition("Night Ferry<small>")[2].partition("<")[0]
     )
 
 
-def test_staff_and_owner_can_reject_an_identifier_match(office_site):
-    jane, sent_at = office_site.jane, office_site.jane.actor.at + timedelta(hours=1)
-    page = lxml.html.fromstring(office_site.staff.get(office_site.path).text)
+def test_staff_and_owner_can_reject_an_identifier_match(checked_site):
+    jane, sent_at = checked_site.jane, checked_site.jane.actor.at + timedelta(hours=1)
+    page = lxml.html.fromstring(checked_site.staff.get(checked_site.path).text)
     (value,) = page.xpath("//tr[normalize-space(th/text())='Tides']//input/@value")
     answer = {**jane.scope, "keys": [value.partition("/")[2]]}
     db.run(
@@ -301,41 +306,41 @@ def test_staff_and_owner_can_reject_an_identifier_match(office_site):
     )
     assert (
         submit(
-            office_site.staff, f"{office_site.path}/reject", on=office_site.path, key=[value, "x"]
+            checked_site.staff, f"{checked_site.path}/reject", on=checked_site.path, key=[value, "x"]
         ).status_code
         == 422
     )
-    assert office_site.list_counted(sent_at)
-    submit(office_site.staff, f"{office_site.path}/reject", on=office_site.path, key=value)
-    office_site.run_check()
-    assert office_site.export(jane.client)["Tides"] == "Rejected match"
-    assert not office_site.list_counted(sent_at)
+    assert checked_site.list_counted(sent_at)
+    submit(checked_site.staff, f"{checked_site.path}/reject", on=checked_site.path, key=value)
+    checked_site.run_check()
+    assert checked_site.export(jane.client)["Tides"] == "Rejected match"
+    assert not checked_site.list_counted(sent_at)
     for confirm in (True, False):
         db.run(service.answer_matches, jane.actor, **answer, confirm=confirm)
-        assert bool(office_site.list_counted(sent_at)) is confirm
+        assert bool(checked_site.list_counted(sent_at)) is confirm
 
 
-def test_member_is_told_what_to_add_to_a_work_that_could_not_be_compared(office_site):
-    office_site.submit(office_site.yui, WorkRow("Night Ferry", kind=WorkKind.film, published="2001"))
-    office_site.run_check()
-    assert office_site.export(office_site.yui.client) == {"Night Ferry": "Could not be compared"}
-    assert "add one of these to each: Creators / ISBN." in office_site.yui.client.get(office_site.path).text
+def test_member_is_told_what_to_add_to_a_work_that_could_not_be_compared(checked_site):
+    checked_site.submit(checked_site.yui, WorkRow("Night Ferry", kind=WorkKind.film, published="2001"))
+    checked_site.run_check()
+    assert checked_site.export(checked_site.yui.client) == {"Night Ferry": "Could not be compared"}
+    assert "add one of these to each: Creators / ISBN." in checked_site.yui.client.get(checked_site.path).text
 
 
-def test_member_answers_every_page_at_once_and_earlier_answers_are_kept(office_site):
-    yui, earlier_check = office_site.yui, office_site.check
-    office_site.submit(yui, *(replace(FERRY, published=str(1900 + n)) for n in range(53)))
-    office_site.run_check()
-    db.run(service.answer_matches, yui.actor, **yui.scope, keys=[office_site.get_key(yui)], confirm=False)
-    assert "all 52 possible matches" in yui.client.get(office_site.path).text
-    for check, status in ((earlier_check, 422), (office_site.check, 303)):
+def test_member_answers_every_page_at_once_and_earlier_answers_are_kept(checked_site):
+    yui, earlier_check = checked_site.yui, checked_site.check
+    checked_site.submit(yui, *(replace(FERRY, published=str(1900 + n)) for n in range(53)))
+    checked_site.run_check()
+    db.run(service.answer_matches, yui.actor, **yui.scope, keys=[checked_site.get_key(yui)], confirm=False)
+    assert "all 52 possible matches" in yui.client.get(checked_site.path).text
+    for check, status in ((earlier_check, 422), (checked_site.check, 303)):
         response = submit(
-            yui.client, f"{office_site.path}/answer", on=office_site.path, check=check.id, all="confirm"
+            yui.client, f"{checked_site.path}/answer", on=checked_site.path, check=check.id, all="confirm"
         )
         assert response.status_code == status
-    counts = db.read(ResultIndex, yui.actor, check=office_site.check).counts
+    counts = db.read(ResultIndex, yui.actor, check=checked_site.check).counts
     assert counts == {service.Outcome.confirmed: 52, service.Outcome.rejected: 1}
-    assert office_site.export(office_site.jane.client)["Harbour Lights"] == "Possible match"
+    assert checked_site.export(checked_site.jane.client)["Harbour Lights"] == "Possible match"
 
 
 @pytest.mark.both_databases
@@ -360,8 +365,8 @@ def test_pages_agree_with_the_export_without_loading_unchanged_lists(tmp_path, d
     assert read_pages() == db.read(list_results, staff, check=site.check)
 
 
-def test_oversized_list_is_referred_to_the_command(office_site, monkeypatch):
-    monkeypatch.setattr(office_site.app.view_functions["works.check_list"], "most_bytes", 100)
-    response = office_site.upload(LIST)
+def test_oversized_list_is_referred_to_the_command(checked_site, monkeypatch):
+    monkeypatch.setattr(checked_site.app.view_functions["works.check_list"], "most_bytes", 100)
+    response = checked_site.upload(LIST)
     assert response.status_code == 413
     assert "rensho check-list" in response.text
