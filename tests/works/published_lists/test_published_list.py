@@ -31,7 +31,7 @@ from portal.works.submissions.review import return_submission
 from portal.works.submissions.service import submit_list
 from tests.support.app import client_of, create_test_app
 from tests.support.arguments import circulation_arguments
-from tests.support.client import submit
+from tests.support.client import get_token, submit
 from tests.support.scenarios.office import JANE, LETTER, create_office
 from tests.support.sending.link_holders import LINES, YUI, Holder, read_emails
 from tests.support.statements import record_statements
@@ -279,6 +279,7 @@ def test_sql_statement_count_does_not_depend_on_number_of_works(checked_site):
     def count_statements(size):
         checked_site.submit(checked_site.yui, *(replace(FERRY, published=str(1900 + n)) for n in range(size)))
         checked_site.app.extensions["rensho-worker"]().drain()
+        get_token(checked_site.staff, checked_site.path)  # Otherwise only some uploads fetch the page first.
         with record_statements() as statements:
             checked_site.run_check()
             for client in (checked_site.staff, checked_site.yui.client):
