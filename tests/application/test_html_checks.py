@@ -24,6 +24,7 @@ def test_html_validator_accepts_valid_page() -> None:
         (' lang="en"', "", "no lang"),
         ("Members – Rensho", "", "title is empty"),
         ("Members – Rensho", "– Rensho", "title"),
+        ("</title>", "</title><title>More</title>", "one title"),
         ("<h1>Members</h1>", "", "h1"),
         ("<h1>Members</h1>", "<h1>Members</h1><h1>More</h1>", "h1"),
         ("<h1>Members</h1>", "<h1></h1>", "h1"),

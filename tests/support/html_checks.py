@@ -75,6 +75,8 @@ def _check_document(root: Element) -> Iterator[str]:
     title = root.find("head/title")
     if title is not None and text_of(title).startswith("–"):
         yield f"the title does not name the page: {text_of(title)!r}"
+    if len(root.findall("head/title")) > 1:
+        yield "there is more than one title"
     if len(list(root.iter("main"))) != 1:
         yield "there is not exactly one main"
 
