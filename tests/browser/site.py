@@ -119,6 +119,7 @@ def site(state: str, folder: Path) -> Iterator[Site]:
         ) as executor:  # Sealing needs its own event loop; Playwright's may run in this thread.
             executor.submit(finish_demo_campaign, app).result()
         _attest_log(app)
+    database.dispose()
     environment = {"RENSHO_SECRET_KEY": SECRET, "RENSHO_LOG_ORIGIN": origin}
     try:
         with running_portal(folder, demo=is_demo, port=port, fast=True, **environment) as running:

@@ -44,7 +44,7 @@ def test_administrator_configures_email_server_and_seal_certificate_in_browser(
 ) -> None:
     with (
         running_mail_server() as smtp,
-        running_portal(tmp_path / "data") as portal,
+        running_portal(tmp_path / "data", fast=True) as portal,
         browser.new_context(locale="en", viewport={"width": 1280, "height": 900}) as context,
     ):
         page = context.new_page()

@@ -13,7 +13,7 @@ from playwright.sync_api import Browser, expect
 from tests.journeys.counting import MAIL_TIMEOUT, CountingUser
 from tests.journeys.journey import PASSWORD, Journey
 from tests.support.audit.wishes import Wishes
-from tests.support.microsoft import Mail, MicrosoftMock
+from tests.support.microsoft import Mail, MicrosoftMock, use_microsoft
 from tests.support.servers import running_portal
 
 pytestmark = pytest.mark.browser
@@ -55,8 +55,8 @@ class DeliveredMail:
 
 
 @pytest.fixture
-def microsoft() -> Iterator[MicrosoftMock]:
-    with MicrosoftMock().running() as mock:
+def microsoft(monkeypatch: pytest.MonkeyPatch) -> Iterator[MicrosoftMock]:
+    with use_microsoft(monkeypatch) as mock:
         yield mock
 
 

@@ -50,7 +50,7 @@ def upload(page: Page, path: Path, passphrase: str) -> None:
 
 def test_downloaded_backup_is_restored_on_the_setup_page_without_javascript(browser: Browser, tmp_path: Path):
     path = tmp_path / "backup.rensho"
-    with running_portal(tmp_path / "old", workers=1) as old, browser.new_context(locale="en") as context:
+    with running_portal(tmp_path / "old", fast=True) as old, browser.new_context(locale="en") as context:
         secret = set_up_and_download(context.new_page(), SETUP_LINK.search(old.output)[0], path)
 
     with (

@@ -6,8 +6,8 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -15,6 +15,7 @@ from playwright.sync_api import Browser, sync_playwright
 
 from portal.config.settings import ROOT
 from tests.support.cli import build_environment
+from tests.support.fast_server import can_fork, forked_server
 from tests.support.programs import CHROMIUM, chromium
 from tests.support.tiers import PATIENCE
 
@@ -51,22 +52,35 @@ def running_portal(
 ) -> Iterator[RunningPortal]:
     """Run ``rensho up`` on *port*, or on a free one, until the block ends.
 
-    *fast* is for tests of pages: it selects `tests.support.fast_server` with one web worker. It has no effect
-    in the soak or outside pytest. *clock* is the file of a `tests.support.server_clock.shared_clock`.
-    *microsoft_url* is that of a `tests.support.microsoft.MicrosoftMock`, which then stands in for Microsoft.
+    *fast* is for tests of pages: it selects `tests.support.fast_server` where possible. Such a server inherits
+    this process's clock and Microsoft mock; any other needs *clock*, the file of a
+    `tests.support.server_clock.shared_clock`, or the mock's *microsoft_url*.
     """
     port = port or free_port()
     log = data.parent / f"{data.name}.log"
     settings = {"RENSHO_DATA": str(data), "PORT": str(port), "RENSHO_DEMO": "yes" if demo else "no", **env}
     command = [sys.executable, "-m", "portal", "up", "--workers", str(workers)]
-    if fast and (run_folder := os.environ.get("TEST_RUN_FOLDER")):
-        command = [sys.executable, "-m", "tests.support.fast_server", run_folder, "up", "--workers", "1"]
     if clock:
         command[2:2] = ["tests.support.server_clock", str(clock)]
     if microsoft_url:
         command[2:2] = ["tests.support.microsoft", microsoft_url]
-    with running_server(command, log, build_environment(**settings), seconds=seconds) as process:
+    with ExitStack() as stack:
+        if fast and can_fork():
+            process = stack.enter_context(forked_server(log, build_environment(**settings)))
+            _wait_until_ready(log, process.is_alive, seconds)
+        else:
+            process = stack.enter_context(
+                running_server(command, log, build_environment(**settings), seconds=seconds)
+            )
         yield RunningPortal(f"http://localhost:{port}", data, log.read_text(), process.pid, settings)
+
+
+def _wait_until_ready(log: Path, is_alive: Callable[[], bool], seconds: float) -> None:
+    until = time.monotonic() + seconds
+    while "Rensho is running at" not in log.read_text():
+        if not is_alive() or time.monotonic() > until:
+            raise RuntimeError(f"the portal did not start:\n{log.read_text()}")
+        time.sleep(0.05)
 
 
 @contextmanager
@@ -79,11 +93,7 @@ def running_server(
             command, cwd=cwd, env=env, stdout=output, stderr=output, start_new_session=True
         )
     try:
-        until = time.monotonic() + seconds
-        while "Rensho is running at" not in log.read_text():
-            if process.poll() is not None or time.monotonic() > until:
-                raise RuntimeError(f"the portal did not start:\n{log.read_text()}")
-            time.sleep(0.05)
+        _wait_until_ready(log, lambda: process.poll() is None, seconds)
         yield process
     finally:
         if process.poll() is None:

@@ -4,7 +4,6 @@ Outside the soak, most browser tests get these from ``running_portal(fast=True)`
 """
 
 import gc
-import os
 import sqlite3
 import threading
 from collections import deque
@@ -18,6 +17,7 @@ from typing import Final
 
 import pytest
 import sqlalchemy as sa
+from argon2 import PasswordHasher
 from flask import Flask
 from flask.templating import Environment
 from flask_babel import Domain
@@ -38,8 +38,6 @@ from portal.drafting.readiness.context import CheckResult, ReadinessInput
 from portal.identity.people import passwords
 from portal.lib import mentions
 from portal.web import assets
-from tests.support.fast_server import CHEAP_HASHER, MIGRATED_DATABASE
-from tests.support.tiers import SOAK
 
 
 class _SharedBytecodeCache(FileSystemBytecodeCache):
@@ -66,15 +64,6 @@ def run_folder(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFac
     """Return a temporary folder that all workers of this run share."""
     folder = tmp_path_factory.getbasetemp()
     return folder.parent if hasattr(pytestconfig, "workerinput") else folder
-
-
-@pytest.fixture(scope="session", autouse=True)
-def fast_servers(run_folder: Path) -> Iterator[None]:
-    """Let ``running_portal(fast=True)`` use this run's caches, except in the soak."""
-    is_measured = "COVERAGE_PROCESS_START" in os.environ  # A killed server would report no coverage.
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("TEST_RUN_FOLDER", "" if SOAK or is_measured else str(run_folder))
-        yield
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -229,7 +218,7 @@ _PRODUCTION_HASHER: Final = passwords._hasher
 @pytest.fixture(scope="session", autouse=True)
 def cheap_password_hashing() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(passwords, "_hasher", CHEAP_HASHER)
+        patch.setattr(passwords, "_hasher", PasswordHasher(time_cost=1, memory_cost=8, parallelism=1))
         yield
 
 
@@ -245,7 +234,7 @@ def real_password_hashing(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 @pytest.fixture(scope="session", autouse=True)
 def cached_migrations(run_folder: Path) -> Iterator[None]:
     """Migrate an empty SQLite database to the newest revision once, and copy the result afterwards."""
-    migrate, template = migrations._attempt_migration, run_folder / MIGRATED_DATABASE
+    migrate, template = migrations._attempt_migration, run_folder / "migrated.db"
 
     def copy_database(source: str | Path, target: str | Path) -> None:
         with closing(sqlite3.connect(source)) as reader, closing(sqlite3.connect(target)) as writer:
