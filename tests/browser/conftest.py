@@ -13,7 +13,6 @@ from playwright.sync_api import Browser
 from tests.browser.scenes import play_scenes
 from tests.browser.site import STATES, site
 from tests.browser.walk import CheckedStructures, WalkResult, walk
-from tests.support.programs import NPM_FOLDER, has_npm_packages, npm_packages
 from tests.support.servers import launch_browser
 
 
@@ -21,11 +20,6 @@ from tests.support.servers import launch_browser
 def browser() -> Iterator[Browser]:
     with launch_browser() as instance:
         yield instance
-
-
-@pytest.fixture(scope="module")
-def axe_source() -> str:
-    return (npm_packages() / "axe-core" / "axe.min.js").read_text(encoding="utf-8")
 
 
 @pytest.fixture(scope="class")
@@ -42,7 +36,6 @@ def walks(
     tmp_path_factory: pytest.TempPathFactory,
 ) -> Mapping[str, WalkResult]:
     """Walk through the portal in the class's language and return the results by state. Takes minutes."""
-    axe = (NPM_FOLDER / "axe-core" / "axe.min.js").read_text(encoding="utf-8") if has_npm_packages() else None
     results: dict[str, WalkResult] = {}
     checked: CheckedStructures = {}
     for state in STATES:
@@ -55,5 +48,5 @@ def walks(
                     if "GET" in (rule.methods or ())
                 }
             )
-            results[state] = walk(browser, portal, request.cls.language, axe, checked, play_scenes)
+            results[state] = walk(browser, portal, request.cls.language, checked, play_scenes)
     return results

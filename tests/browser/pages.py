@@ -8,6 +8,8 @@ from typing import Any
 
 from playwright.sync_api import Page
 
+from tests.support.programs import npm_packages
+
 MEASURES = Path(__file__).with_name("measures.js")
 RULES = ("wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice")
 COLOUR_RULES = ("color-contrast", "link-in-text-block")
@@ -45,21 +47,21 @@ _RUN = """([only, sampled]) => axe.run(sampled ? {exclude: window.rensho.repeats
   [one.id, node.target.flat().join(" "), (node.any[0] || node.all[0] || node.none[0] || {message: one.help}).message])))"""
 
 
-def axe(
-    page: Page,
-    source: str,
-    where: str,
-    rules: tuple[str, ...] = (),
-    *,
-    sampled: bool = False,
-) -> list[Violation]:
-    """Run axe-core (*source*) on the page, with *rules* or by default all of `RULES`.
+_LOAD_AXE = "() => Boolean(window.axe ?? (window.loadAxe?.(), window.axe))"
+
+
+def axe(page: Page, where: str, rules: tuple[str, ...] = (), *, sampled: bool = False) -> list[Violation]:
+    """Run axe-core on the page, with *rules* or by default all of `RULES`.
 
     If *sampled* is true, only the first two of a series of similar elements, such as rows, are checked.
     """
-    page.evaluate(_measures())
-    if not page.evaluate("() => Boolean(window.axe)"):
+    if sampled:
+        page.evaluate(_measures())
+    if not page.evaluate(_LOAD_AXE):
+        source = (npm_packages() / "axe-core" / "axe.min.js").read_text("utf-8")
         page.evaluate(source)
+        # Chromium compiles an init script only once for all later pages of this tab.
+        page.add_init_script(f"window.loadAxe = function () {{ {source}\n}}")
     run_only = {"type": "rule", "values": list(rules)} if rules else {"type": "tag", "values": list(RULES)}
     return [
         Violation(rule, selector, where, " ".join(reason.split()))
@@ -88,9 +90,7 @@ def fold_menus(page: Page) -> None:
 _IS_VISIBLE = "(selector) => document.querySelector(selector).checkVisibility()"
 
 
-def recheck_covered_targets(
-    page: Page, source: str, where: str, violations: list[Violation]
-) -> list[Violation]:
+def recheck_covered_targets(page: Page, where: str, violations: list[Violation]) -> list[Violation]:
     """Return *violations* of an unfolded page, with the targets outside its menus measured again.
 
     An open menu covers part of the page, and axe reports what is left of a button beneath it as too small.
@@ -100,7 +100,7 @@ def recheck_covered_targets(
         return violations
     fold_menus(page)
     in_menus = [target for target in targets if not page.evaluate(_IS_VISIBLE, target.selector)]
-    on_page = axe(page, source, where, ("target-size",))
+    on_page = axe(page, where, ("target-size",))
     unfold(page)
     return [violation for violation in violations if violation not in targets] + in_menus + on_page
 

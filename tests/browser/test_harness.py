@@ -35,9 +35,9 @@ def violated_rules(violations: list[Violation]) -> set[str]:
     return {violation.rule for violation in violations}
 
 
-def test_browser_checks_report_nothing_for_valid_page(page: Page, axe_source: str) -> None:
+def test_browser_checks_report_nothing_for_valid_page(page: Page) -> None:
     page.set_content(VALID_PAGE)
-    assert pages.axe(page, axe_source, "planted") == []
+    assert pages.axe(page, "planted") == []
     assert pages.check_overflow(page, "planted") == []
 
 
@@ -54,35 +54,33 @@ def test_browser_checks_report_nothing_for_valid_page(page: Page, axe_source: st
         ("width=device-width", "width=device-width, user-scalable=no", "meta-viewport"),
     ],
 )
-def test_axe_check_detects_planted_accessibility_defects(
-    page: Page, axe_source: str, old: str, new: str, rule: str
-) -> None:
+def test_axe_check_detects_planted_accessibility_defects(page: Page, old: str, new: str, rule: str) -> None:
     page.set_content(modify_page(old, new))
-    assert rule in violated_rules(pages.axe(page, axe_source, "planted"))
+    assert rule in violated_rules(pages.axe(page, "planted"))
 
 
-def test_axe_check_detects_low_contrast_that_occurs_only_in_dark_mode(page: Page, axe_source: str) -> None:
+def test_axe_check_detects_low_contrast_that_occurs_only_in_dark_mode(page: Page) -> None:
     page.set_content(
         modify_page("</style>", "@media (prefers-color-scheme: dark) { body { background: #333 } }</style>")
     )
-    assert pages.axe(page, axe_source, "light") == []
+    assert pages.axe(page, "light") == []
     page.emulate_media(color_scheme="dark")
-    assert violated_rules(pages.axe(page, axe_source, "dark")) == {"color-contrast"}
+    assert violated_rules(pages.axe(page, "dark")) == {"color-contrast"}
 
 
-def test_sampled_axe_check_skips_repeated_rows_but_not_distinct_ones(page: Page, axe_source: str) -> None:
+def test_sampled_axe_check_skips_repeated_rows_but_not_distinct_ones(page: Page) -> None:
     rows = "<li><i>Pale</i></li>" * 9 + '<li><i class="late">Pale too</i></li>'
     page.set_content(modify_page("<form>", f"<style>i {{ color: #aaa }}</style><ul>{rows}</ul><form>"))
-    assert len(pages.axe(page, axe_source, "all", pages.COLOUR_RULES)) == 10
-    violations = pages.axe(page, axe_source, "sampled", pages.COLOUR_RULES, sampled=True)
+    assert len(pages.axe(page, "all", pages.COLOUR_RULES)) == 10
+    violations = pages.axe(page, "sampled", pages.COLOUR_RULES, sampled=True)
     assert (len(violations), violations[-1].selector) == (3, ".late")
 
 
-def test_axe_check_covers_collapsed_content_after_expanding(page: Page, axe_source: str) -> None:
+def test_axe_check_covers_collapsed_content_after_expanding(page: Page) -> None:
     page.set_content(modify_page("<form>", "<details><summary>More</summary><input></details><form>"))
-    assert pages.axe(page, axe_source, "folded") == []
+    assert pages.axe(page, "folded") == []
     pages.unfold(page)
-    assert violated_rules(pages.axe(page, axe_source, "unfolded")) == {"label"}
+    assert violated_rules(pages.axe(page, "unfolded")) == {"label"}
 
 
 @pytest.mark.parametrize(
@@ -266,9 +264,7 @@ def test_keyboard_check_requires_arrow_keys_in_toolbar(page: Page, on_key: str, 
     assert len(pages.check_keyboard_access(page, "here")) == unreached
 
 
-def test_target_size_check_reports_small_targets_but_not_those_under_an_open_menu(
-    page: Page, axe_source: str
-) -> None:
+def test_target_size_check_reports_small_targets_but_not_those_under_an_open_menu(page: Page) -> None:
     def small_buttons(name: str) -> str:
         style = "display: block; width: 10px; height: 10px; padding: 0"
         return f'<button id="{name}" style="{style}"></button><button style="{style}"></button>'
@@ -280,8 +276,8 @@ def test_target_size_check_reports_small_targets_but_not_those_under_an_open_men
         + small_buttons("on-page")
     )
     pages.unfold(page)
-    violations = pages.axe(page, axe_source, "here", ("target-size",))
+    violations = pages.axe(page, "here", ("target-size",))
     assert "#covered" in {violation.selector for violation in violations}
-    violations = pages.recheck_covered_targets(page, axe_source, "here", violations)
+    violations = pages.recheck_covered_targets(page, "here", violations)
     selectors = {violation.selector for violation in violations}
     assert selectors & {"#covered", "#in-menu", "#on-page"} == {"#in-menu", "#on-page"}

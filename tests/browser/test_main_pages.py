@@ -1,6 +1,8 @@
 """The main pages and the style guide meet every browser rule in both languages. The soak checks all pages."""
 
 from collections.abc import Iterator
+from itertools import groupby
+from operator import itemgetter
 
 import pytest
 from playwright.sync_api import expect
@@ -29,13 +31,14 @@ def portal(tmp_path_factory) -> Iterator[Site]:
 
 
 @pytest.fixture(scope="module")
-def walks(browser, axe_source, portal) -> dict[str, WalkResult]:
+def walks(browser, portal) -> dict[str, WalkResult]:
     walks = {}
     for language in ("en", "ja"):
         result = walks[language] = WalkResult(portal.state)
-        for name, pattern in PAGES:
-            with open_walker(browser, portal, result, portal.visitors[name], language, axe_source) as walker:
-                walker.visit(portal.path(pattern))
+        for name, pages in groupby(sorted(PAGES, key=itemgetter(0)), itemgetter(0)):
+            with open_walker(browser, portal, result, portal.visitors[name], language) as walker:
+                for _name, pattern in pages:
+                    walker.visit(portal.path(pattern))
         assert result.statuses == {200}
     return walks
 

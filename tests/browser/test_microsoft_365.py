@@ -114,7 +114,7 @@ def test_letter_is_requested_signed_and_delivered_through_connected_mailbox(
 ) -> None:
     secretary = journey.set_up()
     connect_mailbox(secretary, microsoft)
-    secretary.axe = ""
+    secretary.axe = False
 
     secretary.open(journey.portal.url)
     journey.send_letter(secretary, [SIGNER])

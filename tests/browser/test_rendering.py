@@ -115,7 +115,7 @@ _APPLY_FORCED_COLOURS = """() => { for (const one of document.body.querySelector
 @pytest.mark.parametrize(("visitor", "pattern"), SAMPLE if SOAK else SAMPLE[-2:])
 @pytest.mark.parametrize("colours", ["forced", "more contrast"])
 def test_contrast_is_sufficient_in_forced_colour_and_high_contrast_modes(
-    browser: Browser, demo_site: Site, axe_source: str, visitor: str, pattern: str, colours: str
+    browser: Browser, demo_site: Site, visitor: str, pattern: str, colours: str
 ) -> None:
     context = demo_site.context(browser, demo_site.visitors[visitor], "en")
     page = context.new_page()
@@ -127,9 +127,7 @@ def test_contrast_is_sufficient_in_forced_colour_and_high_contrast_modes(
             page.emulate_media(color_scheme=scheme, contrast="more")
         page.goto(demo_site.url + path)
         page.evaluate(_APPLY_FORCED_COLOURS)
-        violations += pages.axe(
-            page, axe_source, f"{path} {scheme} {colours}", pages.COLOUR_RULES, sampled=not SOAK
-        )
+        violations += pages.axe(page, f"{path} {scheme} {colours}", pages.COLOUR_RULES, sampled=not SOAK)
     context.close()
     assert not violations, pages.format_violations(violations)
 

@@ -75,9 +75,7 @@ def test_decline_button_focuses_reason_field_and_needs_no_job_title(
         page.get_by_text("Your answer has been recorded.").wait_for()
 
 
-def test_personal_link_pages_are_accessible_and_do_not_overflow(
-    browser: Browser, link_url: str, axe_source: str
-) -> None:
+def test_personal_link_pages_are_accessible_and_do_not_overflow(browser: Browser, link_url: str) -> None:
     violations = []
     with browser.new_context() as context:
         page = context.new_page()
@@ -85,7 +83,7 @@ def test_personal_link_pages_are_accessible_and_do_not_overflow(
         def check(heading: str) -> None:
             page.get_by_role("heading", level=1, name=heading).wait_for()
             pages.unfold(page)
-            violations.extend(pages.axe(page, axe_source, heading))
+            violations.extend(pages.axe(page, heading))
             violations.extend(pages.check_overflow(page, heading))
 
         page.goto(f"{link_url}x")

@@ -25,6 +25,7 @@ from tests.browser import pages
 from tests.browser.pages import Violation
 from tests.browser.site import Site, SiteVisitor
 from tests.support.crawl import MAX_SIMILAR_PAGES, SimilarUrlFilter, list_parameterless_urls
+from tests.support.programs import has_npm_packages
 from tests.support.tiers import SOAK
 
 _SIZES = tuple(pages.SIZES) if SOAK else ("320 px", "text at 200 %")
@@ -258,7 +259,6 @@ class Walker:
     visitor: SiteVisitor
     language: str
     page: Page
-    axe: str | None
     listener: Listener
 
     def where(self, path: str) -> str:
@@ -287,7 +287,7 @@ class Walker:
         if endpoint := endpoint_of(self.site.app, page.url.removeprefix(self.site.url), "GET"):
             result.endpoints.add(endpoint)
         pages.unfold(page)
-        if self.axe is not None and self._has_unchecked_elements():
+        if has_npm_packages() and self._has_unchecked_elements():
             result.violations += self._light_and_dark(where)
             result.violations += self._dialogs(where)
         result.violations += pages.check_overflow(page, where, _SIZES)
@@ -307,22 +307,20 @@ class Walker:
         return True
 
     def _light_and_dark(self, where: str) -> list[Violation]:
-        assert self.axe is not None
-        violations = pages.axe(self.page, self.axe, f"{where} light", sampled=not SOAK)
-        violations = pages.recheck_covered_targets(self.page, self.axe, f"{where} light", violations)
+        violations = pages.axe(self.page, f"{where} light", sampled=not SOAK)
+        violations = pages.recheck_covered_targets(self.page, f"{where} light", violations)
         self.page.emulate_media(color_scheme="dark")
-        violations += pages.axe(self.page, self.axe, f"{where} dark", pages.COLOUR_RULES, sampled=not SOAK)
+        violations += pages.axe(self.page, f"{where} dark", pages.COLOUR_RULES, sampled=not SOAK)
         self.page.emulate_media(color_scheme="light")
         return violations
 
     def _dialogs(self, where: str) -> Iterator[Violation]:
-        assert self.axe is not None
         for number, text in enumerate(self.page.evaluate(_DIALOGS)):
             if text in self.seen.dialogs:  # The layout's dialog repeats on many pages.
                 continue
             self.seen.dialogs.add(text)
             self.page.evaluate("(n) => document.querySelectorAll('dialog')[n].showModal()", number)
-            yield from pages.axe(self.page, self.axe, f"{where} dialog {number}")
+            yield from pages.axe(self.page, f"{where} dialog {number}")
             self.page.evaluate("(n) => document.querySelectorAll('dialog')[n].close()", number)
 
     def find_pages(self) -> dict[str, tuple[str, Pairs]]:
@@ -363,7 +361,7 @@ class Walker:
 
 @contextmanager
 def open_walker(
-    browser: Browser, site: Site, seen: WalkResult, visitor: SiteVisitor, language: str, axe: str | None
+    browser: Browser, site: Site, seen: WalkResult, visitor: SiteVisitor, language: str
 ) -> Iterator[Walker]:
     """Yield a `Walker` whose browser cache is disabled, so that every load is a first visit."""
     context = site.context(browser, visitor, language)
@@ -371,7 +369,7 @@ def open_walker(
         page = context.new_page()
         listener = Listener(page, site.url)
         listener.cdp.send("Network.setCacheDisabled", {"cacheDisabled": True})
-        yield Walker(site, seen, visitor, language, page, axe, listener)
+        yield Walker(site, seen, visitor, language, page, listener)
     finally:
         context.close()
 
@@ -380,9 +378,8 @@ def walk(
     browser: Browser,
     site: Site,
     language: str,
-    axe: str | None,
     known: CheckedStructures,
-    scenes: Callable[[Browser, Site, str, WalkResult, str | None, ReachablePages], None],
+    scenes: Callable[[Browser, Site, str, WalkResult, ReachablePages], None],
 ) -> WalkResult:
     """Check every visitor's pages in *language*, then run the *scenes*.
 
@@ -391,12 +388,12 @@ def walk(
     result = WalkResult(site.state, axe_checked=known.setdefault("with axe", set()))
     by_visitor: ReachablePages = {}
     for visitor in site.visitors.values():
-        with open_walker(browser, site, result, visitor, language, axe) as visitor_walker:
+        with open_walker(browser, site, result, visitor, language) as visitor_walker:
             reachable = visitor_walker.find_pages()
             for path, (endpoint, structure) in reachable.items():
                 if should_check_page(known, endpoint, structure) or path == "/":
                     visitor_walker.visit(path)
         by_visitor[visitor.name] = reachable
     if has_scenes(language):
-        scenes(browser, site, language, result, axe, by_visitor)
+        scenes(browser, site, language, result, by_visitor)
     return result

@@ -2,16 +2,18 @@
 
 import re
 import time
+from collections.abc import Callable
 from dataclasses import dataclass, field
-from email import message_from_bytes, policy
 from email.message import EmailMessage
 from pathlib import Path
 
+from playwright.sync_api import Error as PlaywrightError
 from playwright.sync_api import Locator, Page, expect
 
 from portal.core.i18n.messages import msg
 from tests.browser import pages
 from tests.journeys.people import find_closed_menus
+from tests.support.audit.contents import read_emails
 
 MAIL_TIMEOUT = 30.0
 MAX_TAB_STOPS = 150
@@ -38,7 +40,7 @@ class CountingUser:
     email: str
     language: str = "en"
     keyboard: bool = False
-    axe: str = ""
+    axe: bool = False
     counts: Counts = field(default_factory=Counts)
     problems: list[str] = field(default_factory=list)
     secret: str = ""
@@ -71,7 +73,7 @@ class CountingUser:
     def _check_page(self) -> None:
         if self.axe:
             self.page.wait_for_load_state()
-            self.problems += map(str, pages.axe(self.page, self.axe, self.page.url))
+            self.problems += map(str, pages.axe(self.page, self.page.url))
 
     def find_control(self, label: str) -> Locator:
         main, name = self.page.locator("main"), self.translate(label)
@@ -87,16 +89,27 @@ class CountingUser:
         return self.page.get_by_label(self.translate(label), exact=True).first
 
     def _reach(self, target: Locator) -> None:
-        expect(target, self.page.locator("main").inner_text()).to_be_visible()
-        for _ in range(MAX_TAB_STOPS if self.keyboard else 0):
+        expect(target).to_be_visible()
+        for _ in range(MAX_TAB_STOPS):
             if target.evaluate("(element) => element === document.activeElement"):
                 return
             self.page.keyboard.press("Tab")
-        assert not self.keyboard, f"{target} cannot be reached with Tab"
+        raise AssertionError(f"{target} cannot be reached with Tab")
+
+    def _use(self, target: Locator, by_mouse: Callable[[], None], by_keyboard: Callable[[], None]) -> None:
+        """Act on *target* once it is visible. A failure reports the text of the page."""
+        try:
+            if self.keyboard:
+                self._reach(target)
+                by_keyboard()
+            else:
+                by_mouse()
+        except (AssertionError, PlaywrightError) as error:
+            error.add_note(self.page.locator("main").inner_text())
+            raise
 
     def activate(self, target: Locator) -> None:
-        self._reach(target)
-        self.page.keyboard.press("Enter") if self.keyboard else target.click()
+        self._use(target, target.click, lambda: self.page.keyboard.press("Enter"))
 
     def press(self, label: str) -> None:
         """Press a button or follow a link, and wait for the next page."""
@@ -105,12 +118,12 @@ class CountingUser:
         self._check_page()
 
     def fill(self, label: str, text: str) -> None:
-        self._reach(target := self.find_field(label))
-        self.page.keyboard.insert_text(text) if self.keyboard else target.fill(text)
+        target = self.find_field(label)
+        self._use(target, lambda: target.fill(text), lambda: self.page.keyboard.insert_text(text))
 
     def tick(self, label: str) -> None:
-        self._reach(target := self.find_field(label))
-        self.page.keyboard.press("Space") if self.keyboard else target.check()
+        target = self.find_field(label).filter(visible=True)  # check() accepts a hidden box that is ticked.
+        self._use(target, target.check, lambda: self.page.keyboard.press("Space"))
 
     def enter_credential(self, label: str, secret: str) -> None:
         self.counts.prompts += 1
@@ -140,14 +153,14 @@ class Mailboxes:
         """
         until = time.monotonic() + MAIL_TIMEOUT
         while time.monotonic() < until:
-            for path in sorted(set(self.folder.glob("*.eml")) - self._read):
-                mail = message_from_bytes(path.read_bytes(), policy=policy.default)
+            for mail in read_emails(self.folder):
+                is_unread = address in mail.to and mail.path not in self._read
                 if (
-                    address in mail["To"]
-                    and subject in mail["Subject"]
-                    and (match := re.search(pattern, mail.get_body(("plain",)).get_content()))
+                    is_unread
+                    and subject in mail.message["Subject"]
+                    and (match := re.search(pattern, mail.body))
                 ):
-                    self._read.add(path)
-                    return match[0].strip(), mail
-            time.sleep(0.1)
+                    self._read.add(mail.path)
+                    return match[0].strip(), mail.message
+            time.sleep(0.05)
         raise AssertionError(f"no mail to {address} matches {pattern}")

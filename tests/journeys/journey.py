@@ -9,7 +9,6 @@ from tests.journeys.auditing import NAMING_LABELS
 from tests.journeys.counting import CountingUser, Mailboxes
 from tests.support.drafting.letters import ENGLISH, JAPANESE
 from tests.support.pdf.poppler import extract_pdf_text
-from tests.support.programs import npm_packages
 
 PASSWORD = "paper boats under the bridge"
 SIGNERS = {
@@ -37,7 +36,7 @@ class Journey:
         )
         self.wishes = wishes
         self.mail, self.users = Mailboxes(portal.data / "outbox"), []
-        self.axe = "" if plain else (npm_packages() / "axe-core" / "axe.min.js").read_text("utf-8")
+        self.axe = not plain
 
     def add_user(self, email, *, checked=True, language=None, **options):
         """Return a user with a new browser. With *checked*, axe checks each page unless ``plain`` is set."""
@@ -46,7 +45,7 @@ class Journey:
             locale=language, java_script_enabled=not self.plain, reduced_motion="reduce", **options
         )
         context.set_default_timeout(60_000)
-        self.users.append(CountingUser(context.new_page(), email, language, self.plain, self.axe * checked))
+        self.users.append(CountingUser(context.new_page(), email, language, self.plain, self.axe and checked))
         return self.users[-1]
 
     def set_up(self, *, officer=None):

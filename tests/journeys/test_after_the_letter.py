@@ -27,7 +27,6 @@ from tests.browser.site import Site, SiteVisitor, site
 from tests.journeys.people import Person
 from tests.support.audit.wishes import Wishes
 from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
-from tests.support.programs import npm_packages
 
 pytestmark = [pytest.mark.soak, pytest.mark.browser]
 
@@ -242,8 +241,7 @@ def test_pages_pdfs_press_kit_and_log_agree_after_supplement_and_withdrawal(
         anonymous.sees(*statements)
     anonymous.opens(f"/letters/{first}")
     anonymous.sees("10 companies have signed", withdrawn, *joined)
-    axe = (npm_packages() / "axe-core" / "axe.min.js").read_text("utf-8")
-    assert pages.axe(anonymous.page, axe, first) + pages.check_overflow(anonymous.page, first) == []
+    assert pages.axe(anonymous.page, first) + pages.check_overflow(anonymous.page, first) == []
 
     pdf_text = strip_whitespace(extract_pdf_text(second_pdf.read_bytes()))
     count = "It is now signed by 10 members. This excludes one that has withdrawn."

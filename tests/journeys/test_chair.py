@@ -111,7 +111,7 @@ def test_first_letter_takes_few_steps_and_shows_little_besides_the_letter(
     start_journey, smtp, record_property
 ):
     journey = start_journey()
-    axe, journey.axe = journey.axe, ""
+    journey.axe = False
     secretary = journey.create_portal(officer=CHAIR)
     prepare_letter(journey, secretary, smtp)
     review_controls = secretary.page.locator(CONTROLS).count()
@@ -145,7 +145,7 @@ def test_first_letter_takes_few_steps_and_shows_little_besides_the_letter(
     secretary.activate(secretary.page.locator("summary", has_text="Close signing now"))
     secretary.press("Close signing now")
 
-    chair.axe = axe
+    chair.axe = True
     sign_in_again(
         chair, journey.mail.take(CHAIR, r"https?://\S+/rounds/\w+", subject="Please countersign")[0]
     )

@@ -119,7 +119,7 @@ def change_signer(secretary, company, email):
 def send_second_letter(journey, secretary, signers):
     """*signers* has the address that each company's request must go to."""
     secretary.take_counts()
-    secretary.axe = ""  # These pages were checked for the first letter.
+    secretary.axe = False  # These pages were checked for the first letter.
     list_all_members(journey, secretary)
     secretary.fill("Personal message (optional)", "Our second letter")
     secretary.press("Send for signature")

@@ -76,7 +76,7 @@ def record_yes(journey, officer, email, *, at=None, title=""):
     return at
 
 
-def correct_letter(journey, officer, axe):
+def correct_letter(journey, officer):
     officer.press("Edit letter")
     officer.press("Reopen signing")
     editor = officer.page.get_by_role("textbox", name="Text in English")
@@ -85,9 +85,9 @@ def correct_letter(journey, officer, axe):
     officer.page.locator("#recipient > summary").click()
     field = officer.page.locator("#recipient [name=block_en]")
     field.fill(field.input_value().replace("Clark", "Clarke").replace("113", "131"))
-    officer.axe = axe
+    officer.axe = True
     officer.press("Save and continue")
-    officer.axe = ""
+    officer.axe = False
     officer.see("3 signatures will be kept")
     officer.see("With 48 hours for objections, the letter can be issued on")
     officer.fill("Objection period (hours)", "2")
@@ -137,7 +137,7 @@ def read_verified_letter(journey, officer):
 
 def test_mistakes_after_sending_cost_no_signature(start_journey, advance):
     journey = start_journey()
-    axe, journey.axe = journey.axe, ""  # Other journeys check the pages of the main path.
+    journey.axe = False  # Other journeys check the pages of the main path.
     officer = journey.set_up()
     journey.start_letter(officer, works=True, text=LETTER)
     officer.fill("Signers, one per line", "\n".join(f"{name}, {email}" for email, name in DIRECTORY.items()))
@@ -152,7 +152,7 @@ def test_mistakes_after_sending_cost_no_signature(start_journey, advance):
     recorded_at = record_yes(journey, officer, by_email)
     officer.open(status)
     press_and_confirm(officer, "Close signing now")
-    correct_letter(journey, officer, axe)
+    correct_letter(journey, officer)
     for _ in range(5):  # Reloading keeps the officer signed in.
         officer.see("Waiting for the objection period to end")
         advance(timedelta(minutes=24))

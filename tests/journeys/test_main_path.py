@@ -54,7 +54,7 @@ def report(row, counts):
 def test_first_letter_reaches_the_recipient_in_15_pages_and_11_submissions(start_journey):
     """A separate chair, who opens the invitation once the letter is ready, and one typed member."""
     journey, member, recipient = start_journey(), "aiko@harbour.example", "clerk@commission.example"
-    journey.axe = ""  # The next test checks these pages.
+    journey.axe = False  # The next test checks these pages.
     chair = journey.add_user("makoto@printers.example")
     secretary = journey.create_portal(officer=chair.email)
     journey.send_letter(secretary, [member], text=FIRST_LETTER)

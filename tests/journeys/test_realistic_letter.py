@@ -275,7 +275,7 @@ def test_six_companies_take_a_letter_from_comments_to_publication(start_journey,
     harbour, northgate, aoba, phare, kumo, delta = companies
     journey = start_journey()
     secretary = journey.set_up()
-    secretary.axe = ""
+    secretary.axe = False
 
     circulate(secretary, companies)
     comment_and_propose(journey, harbour)

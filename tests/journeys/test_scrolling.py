@@ -75,7 +75,7 @@ def approve(journey, member, naming):
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_main_actions_are_reached_by_scrolling_the_page(start_journey, language):
     journey = start_journey(language)
-    journey.axe = ""  # Other journeys check these pages.
+    journey.axe = False  # Other journeys check these pages.
     secretary = journey.set_up(officer=CHAIR)
     send_letter(journey, secretary)
     chair = journey.add_user(CHAIR)

@@ -105,7 +105,7 @@ def check_files(secretary, named):
 def test_outsiders_sign_by_link_before_issue_and_through_the_public_page_after_it(start_journey):
     journey = start_journey()
     secretary = journey.set_up()
-    secretary.axe = ""
+    secretary.axe = False
     link = send_with_link(journey, secretary)
     status = secretary.page.url
     for member in (HARBOUR, NORTHGATE):

@@ -125,7 +125,7 @@ def record_emailed_yes(journey, secretary, company):
 def test_code_survives_what_happens_on_a_phone(start_journey):
     journey = start_journey()
     secretary = journey.set_up()
-    secretary.axe = ""
+    secretary.axe = False
     journey.start_letter(secretary, works=True)
     signers = (f"{company}, Kai Sato, {email}" for email, company in COMPANIES.items())
     secretary.fill("Signers, one per line", "\n".join(signers))

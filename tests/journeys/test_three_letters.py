@@ -228,7 +228,7 @@ def run_late_letter(journey, secretary, app):
 
 def test_later_letters_reuse_lists_and_keep_signatures_past_a_deadline(start_journey, local_app):
     journey = start_journey()
-    journey.axe = ""
+    journey.axe = False
     secretary = journey.set_up()
     letters = {
         FIRST: run_first_letter(journey, secretary),

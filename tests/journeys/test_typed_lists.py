@@ -31,7 +31,7 @@ def correct(member, wrong, right):
 
 def test_corrected_and_long_lists_are_sealed(start_journey):
     journey = start_journey()
-    journey.axe = ""  # Other journeys check these pages.
+    journey.axe = False  # Other journeys check these pages.
     secretary = journey.set_up()
     journey.send_letter(secretary, SIGNERS, works=True)
     by_link, signed_in, with_long_list = SIGNERS

@@ -62,7 +62,7 @@ def sign_in_with_provider(journey, secretary, signer):
     member.press("Email me a new link")
     member.open(journey.mail.take(BY_SSO, SIGN_LINK)[0])
     member.press("Set up your account")
-    member.axe = ""  # The provider's pages follow.
+    member.axe = False  # The provider's pages follow.
     with run_certified_provider(port, secretary.page.locator("code", has_text="/callback").inner_text()):
         member.press("Accept with your Mizuki account")
         sign_in_at_provider(member, "mina")
@@ -92,7 +92,7 @@ def sign_by_link(journey, email, signer):
 def sign_in_every_way(journey, signers):
     """Issue a letter that all *signers* sign. The closing audit then verifies it."""
     secretary = journey.set_up()
-    secretary.axe = ""  # The main path checks the staff's pages.
+    secretary.axe = False  # The main path checks the staff's pages.
     journey.send_letter(secretary, signers, works=True, style="signers", directory=signers)
     signed_in = [
         journey.sign_in_with_code(BY_CODE),

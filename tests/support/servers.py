@@ -119,6 +119,7 @@ def launch_browser(*extra_arguments: str) -> Iterator[Browser]:
                 "--disable-component-update",
                 "--disable-sync",
                 "--no-first-run",
+                "--js-flags=--no-opt --no-maglev",  # No page lives long enough to repay optimising its scripts.
                 *extra_arguments,
             ],
         )

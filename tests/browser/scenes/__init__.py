@@ -16,11 +16,10 @@ def play_scenes(
     site: Site,
     language: str,
     seen: WalkResult,
-    axe: str | None,
     reachable: ReachablePages,
 ) -> None:
     """Run all scenes that the portal's state allows. *reachable* holds each visitor's pages."""
-    director = Director(browser, site, language, seen, axe)
+    director = Director(browser, site, language, seen)
     if site.state == "in the vote":
         errors.show_error_pages(director)
         invitations.show_invitation(director)

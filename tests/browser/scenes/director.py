@@ -16,18 +16,14 @@ from tests.browser.walk import CheckedStructures, Walker, WalkResult, open_walke
 class Director:
     """A scene runner for one portal, with browsers set to *language*."""
 
-    def __init__(
-        self, browser: Browser, site: Site, language: str, seen: WalkResult, axe: str | None
-    ) -> None:
-        self.browser, self.site, self.language, self.seen, self.axe = browser, site, language, seen, axe
+    def __init__(self, browser: Browser, site: Site, language: str, seen: WalkResult) -> None:
+        self.browser, self.site, self.language, self.seen = browser, site, language, seen
         self.submitted_structures: CheckedStructures = {}
 
     def run_as(self, who: str, scene: Callable[[Walker], None]) -> None:
         """Run *scene* in a browser signed in as *who*."""
         visitor = self.site.visitors[who]
-        with open_walker(
-            self.browser, self.site, self.seen, visitor, self.language, self.axe
-        ) as browser_walker:
+        with open_walker(self.browser, self.site, self.seen, visitor, self.language) as browser_walker:
             scene(browser_walker)
 
     def ids(self, table: str, where: str = "1=1") -> list[str]:

@@ -18,7 +18,7 @@ def show_setup(director: Director) -> None:
     with (
         site("empty", folder) as portal,
         open_walker(
-            director.browser, portal, director.seen, SiteVisitor("anonymous"), director.language, director.axe
+            director.browser, portal, director.seen, SiteVisitor("anonymous"), director.language
         ) as walker,
     ):
         token = db.run(create_setup_link, system_actor(datetime.now(UTC)))

@@ -49,6 +49,7 @@ class Email:
     """Rounded down to the second."""
     body: str
     message: EmailMessage
+    path: Path
 
     @property
     def personal_links(self) -> list[str]:
@@ -74,4 +75,4 @@ def read_emails(outbox: Path) -> list[Email]:
 def _read_email(path: Path) -> Email:
     message = message_from_bytes(path.read_bytes(), policy=policy.default)
     body = message.get_body(("plain",)).get_content()
-    return Email(message["To"].addresses[0].addr_spec, message["Date"].datetime, body, message)
+    return Email(message["To"].addresses[0].addr_spec, message["Date"].datetime, body, message, path)
