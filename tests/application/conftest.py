@@ -14,12 +14,7 @@ from portal.config.settings import Settings
 from portal.notifications import mailer
 from portal.rehearsal.demo import create_demo_data
 from tests.application.demo_after_issue import finish_demo_campaign
-from tests.application.demo_site import (
-    Installation,
-    Persona,
-    digests,
-    sign_in,
-)
+from tests.application.demo_site import Installation, Persona, hash_tables, sign_in
 from tests.support.app import create_test_app
 from tests.support.crawl import CrawlResult, crawl, list_parameterless_urls
 from tests.support.html_checks import ValidatingClient
@@ -114,9 +109,11 @@ def crawl_as(demo: Installation, personas: Mapping[str, Persona]) -> Callable[[s
     def crawl_once(name: str) -> CrawlResult:
         if name not in demo.crawls:
             client = sign_in(demo.app, personas[name])
-            before = digests(demo)
+            before = hash_tables(demo.database)
             result = demo.crawls[name] = crawl(client, ["/", *list_parameterless_urls(demo.app)])
-            result.changed = [table for table, digest in digests(demo).items() if digest != before[table]]
+            result.changed = [
+                table for table, digest in hash_tables(demo.database).items() if digest != before[table]
+            ]
         return demo.crawls[name]
 
     return crawl_once

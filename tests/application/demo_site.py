@@ -40,22 +40,18 @@ def sign_in(app: Flask, persona: Persona) -> ValidatingClient:
     return client_for(app, persona.person_id, persona.seat_id) if persona.person_id else app.test_client()
 
 
-COLUMNS_CHANGED_BY_GET = {"session": {"last_seen_at"}}
-TABLES_CHANGED_BY_GET = {"throttle", "letter_editor"}
+_COLUMNS_CHANGED_BY_GET = {"session": {"last_seen_at"}, "api_token": {"last_used_at"}}
+_TABLES_CHANGED_BY_GET = {"throttle", "letter_editor"}
 
 
-def digests(installation: Installation) -> dict[str, str]:
-    """Return a digest of each table's rows, excluding what a GET may change (invariant 9)."""
-    result = {}
-    with installation.database.read.connect() as connection:
+def hash_tables(database: db.Database) -> dict[str, str]:
+    """Return a digest of each table's rows, without what a GET may change (invariant 9)."""
+    digests = {}
+    with database.read.connect() as connection:
         for table in Base.metadata.sorted_tables:
-            if table.name in TABLES_CHANGED_BY_GET:
-                continue
-            columns = [
-                column
-                for column in table.columns
-                if column.name not in COLUMNS_CHANGED_BY_GET.get(table.name, ())
-            ]
-            rows = sorted(repr(tuple(row)) for row in connection.execute(sa.select(*columns)))
-            result[table.name] = sha256("\n".join(rows).encode()).hexdigest()
-    return result
+            if table.name not in _TABLES_CHANGED_BY_GET:
+                exempt = _COLUMNS_CHANGED_BY_GET.get(table.name, ())
+                columns = [column for column in table.columns if column.name not in exempt]
+                rows = sorted(repr(tuple(row)) for row in connection.execute(sa.select(*columns)))
+                digests[table.name] = sha256("\n".join(rows).encode()).hexdigest()
+    return digests

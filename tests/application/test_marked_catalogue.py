@@ -2,6 +2,7 @@
 
 import json
 
+import lxml.html
 import pytest
 import sqlalchemy as sa
 from flask import Flask
@@ -30,6 +31,11 @@ EXEMPT_PAGES = {
 """Pages with text that is not in the catalogue, with the reason."""
 
 
+def parse(html: str, _url: str) -> lxml.html.HtmlElement:
+    """Parse a page without validating it, which is slow and which test_routes.py does for the same pages."""
+    return lxml.html.document_fromstring(html)
+
+
 @pytest.fixture(scope="session")
 def corpus(demo: Installation) -> Corpus:
     backend = demo.mailer.backend
@@ -51,7 +57,7 @@ def test_no_page_shows_untranslated_text(demo_app: Flask, corpus: Corpus, person
             return
         if response.status_code not in {301, 302, 303}:
             checked.append(url)
-            for text in find_untranslated(page(response.text, url), corpus):
+            for text in find_untranslated(parse(response.text, url), corpus):
                 untranslated.setdefault(text, url)
 
     with mark_translations():
@@ -60,6 +66,7 @@ def test_no_page_shows_untranslated_text(demo_app: Flask, corpus: Corpus, person
             ["/", *list_parameterless_urls(demo_app)],
             check_response,
             alike_pages=1,
+            parse=parse,
         )
     assert len(checked) > 4
     assert not untranslated, "\n".join(f"{location}: {text}" for text, location in untranslated.items())
@@ -125,8 +132,9 @@ def test_no_email_contains_untranslated_text(demo: Installation, corpus: Corpus)
 def test_untranslated_text_check_flags_only_unmarked_words_that_are_not_data(
     html: str, expected: list[str], corpus: Corpus
 ) -> None:
-    root = page(
-        f'<!doctype html><html lang="ja"><head><title>〖t〗</title></head><body><main><h1>〖t〗</h1>{html}</main></body></html>'
+    root = parse(
+        f'<!doctype html><html lang="ja"><head><title>〖t〗</title></head><body><main><h1>〖t〗</h1>{html}</main></body></html>',
+        "",
     )
     assert find_untranslated(root, corpus) == expected
 

@@ -5,6 +5,7 @@ from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from urllib.parse import urldefrag, urljoin, urlsplit
+from xml.etree.ElementTree import Element
 
 import pytest
 from flask import Flask
@@ -84,11 +85,12 @@ def crawl(
     *,
     alike_pages: int = 2,
     skipped_prefixes: tuple[str, ...] = (),
+    parse: Callable[[str, str], Element] = page,
 ) -> CrawlResult:
     """Fetch *starts* and the pages they link to. *on_response* runs while the page's parse is cached.
 
     Of similar pages, *alike_pages* are fetched (`MAX_SIMILAR_PAGES` in the soak). Raises `InvalidPage` at the
-    end, listing the problems of all pages.
+    end, listing the problems of all pages. *parse* takes a page and its URL, and validates it by default.
     """
     problems: list[str] = []
     result, url_filter, queue = (
@@ -111,7 +113,7 @@ def crawl(
             on_response(url, response)
         hrefs: list[str] = []
         if response.mimetype == "text/html" and response.status_code == 200:
-            root = page(response.text, url)
+            root = parse(response.text, url)
             detours = (button for button in root.iter("button") if button.get("name") == "detour")
             hrefs = [*links(root), *(button.get("value", "") for button in detours)]
         elif response.status_code in {302, 303}:

@@ -1,6 +1,6 @@
 """Observe what the code asks of the database: its statements, their cost and its locks."""
 
-import traceback
+import inspect
 from collections.abc import Iterator
 from contextlib import contextmanager
 from unittest import mock
@@ -29,10 +29,11 @@ def assert_no_statements_while_rendering() -> Iterator[None]:
     callers: set[str] = set()
 
     def record(*_args: object) -> None:
-        for frame, line in traceback.walk_stack(None):
+        frame = inspect.currentframe()
+        while frame := frame.f_back:  # Faster than traceback.walk_stack, which computes every line number.
             template = frame.f_globals.get("__jinja_template__")
             if template is not None and (template.name or "").endswith(".html"):
-                callers.add(f"{template.name}:{template.get_corresponding_lineno(line)}")
+                callers.add(f"{template.name}:{template.get_corresponding_lineno(frame.f_lineno)}")
                 return
 
     with _before_statements(record):

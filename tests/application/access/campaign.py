@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, field, replace
 from datetime import UTC, date, datetime, timedelta
+from functools import partial
 from typing import Any
 
 import sqlalchemy as sa
@@ -154,16 +155,9 @@ def _add_other_campaigns(result: CampaignIds, staff: Actor, actors: list[Actor],
         db.run(answer_invitation, actor, **scope, join=True)
         for number in range(2):
             data = (WORKS + "塩の道,Salt Road,映画,2013,\n").format(n=number).encode()
-            upload = db.run(
-                save_upload,
-                actor,
-                **scope,
-                file_name="works.csv",
-                data=data,
-                result=read_works_file(data),
-            )
+            upload_id = _upload(actor, early, data)
             if number == 0:  # The second upload stays unconfirmed.
-                db.run(confirm_upload, actor, **scope, upload_id=upload.id)
+                db.run(confirm_upload, actor, **scope, upload_id=upload_id)
                 version = db.read(get_works_list, actor, **scope).version
                 db.run(delete_row, refresh_actor(actor), **scope, number=2, expected_version=version)
 
@@ -172,15 +166,13 @@ def _upload_invalid_rows(actor: Actor, campaign_id: str) -> None:
     scope = {"campaign_id": campaign_id, "member_id": actor.member_id}
     db.run(answer_invitation, actor, **scope, join=True)
     data = (WORKS.format(n=1) + ",,映画,2001,\n").encode()
-    upload = db.run(
-        save_upload,
-        actor,
-        **scope,
-        file_name="works.csv",
-        data=data,
-        result=read_works_file(data),
-    )
-    db.run(confirm_upload, actor, **scope, upload_id=upload.id)
+    db.run(confirm_upload, actor, **scope, upload_id=_upload(actor, campaign_id, data))
+
+
+def _upload(actor: Actor, campaign_id: str, data: bytes, **options: bool) -> str:
+    scope = {"campaign_id": campaign_id, "member_id": actor.member_id}
+    result = read_works_file(data)
+    return db.run(save_upload, actor, **scope, file_name="works.csv", data=data, result=result, **options).id
 
 
 def refresh_actor(actor: Actor) -> Actor:
@@ -240,34 +232,19 @@ def _add_discussion(result: CampaignIds, staff: Actor, actors: list[Actor]) -> N
     result.shared |= {"section_id": place[0], "block_id": place[1], "code": "en"}
     change = TextChange(ChangeKind.reword, place, start=0, end=0, text="Now, ")
     target = {"revision_id": revision_id, "language": "en"}
+    add_comment = partial(db.run, comments.add_comment, **target, location=place, quote="")
     for actor in actors:
         ids = result.of[actor.member_id or ""]
         for name, audience in (
             ("", visibility.Audience.staff),
             ("waiting_", visibility.Audience.participants),
         ):
-            comment = db.run(
-                comments.add_comment,
-                actor,
-                **target,
-                location=place,
-                quote="",
-                text="Why?",
-                audience=audience,
-            )
+            comment = add_comment(actor, text="Why?", audience=audience)
             (proposal,) = db.run(
                 proposals.create_proposals, actor, **target, changes=[change], reason="", audience=audience
             )
             ids |= {f"{name}comment_id": comment.id, f"{name}proposal_id": proposal.id}
-        resolved = db.run(
-            comments.add_comment,
-            actor,
-            **target,
-            location=place,
-            quote="",
-            text="Fine.",
-            audience=visibility.Audience.staff,
-        )
+        resolved = add_comment(actor, text="Fine.", audience=visibility.Audience.staff)
         db.run(comments.resolve_thread, staff, comment_id=resolved.id)
         ids["resolved_comment_id"] = resolved.id
 
@@ -323,17 +300,7 @@ def _add_open_vote(
         own = result.of[actor.member_id or ""]
         signoff_id = _first("signoff", round_id=round_.id, member_id=actor.member_id)
         own |= {"signoff_id": signoff_id, "reservation_id": _first("reservation", signoff_id=signoff_id)}
-        data = WORKS.format(n=3).encode()
-        db.run(
-            save_upload,
-            actor,
-            campaign_id=campaign_id,
-            member_id=actor.member_id,
-            file_name="works.csv",
-            data=data,
-            result=read_works_file(data),
-            allow_submitted=True,
-        )
+        _upload(actor, campaign_id, WORKS.format(n=3).encode(), allow_submitted=True)
     result.shared |= {"round_id": round_.id, "voting_letter_id": revision.letter_id}
 
 
@@ -351,6 +318,10 @@ def request_signature(staff: Actor, round_id: str, member_id: str) -> str:
         name="Signer",
         email=email,
     )
+    return _read_emailed_token(email)
+
+
+def _read_emailed_token(email: str) -> str:
     message = db.Base.metadata.tables["message"].c
     with db.get_database().readers() as session:
         secret = session.scalar(sa.select(message.secret).where(message.recipient == email))
@@ -475,11 +446,7 @@ def _add_issued_letters(
         "edition": "public",
         "file_kind": "letter.pdf",
         "kind": "csv",
-        "position": "0",
-        "level": "0",
-        "step": "law",
         "purpose": "statement",
-        "tile": "000.p/1",
     }
     return published.id
 
@@ -539,43 +506,24 @@ def _add_people(result: CampaignIds, staff: Actor, installation: Any) -> None:
     """Add an invitation, a viewer's seat and an authority claim for each member."""
     for number, (member_id, own) in enumerate(result.of.items()):
         key = f"{number}-{result.shared['campaign_id'][-6:]}"
-        own["invitation_id"] = db.run(
-            invite_person,
-            staff,
-            email=f"new-{key}@company.example",
-            name="",
-            roles=[Role.viewer],
-            member_id=member_id,
-            authority="",
-        ).id
+        own["invitation_id"] = _invite(staff, member_id, f"new-{key}@company.example")
         own["named_invitation_id"] = _redirect_invitation(staff, member_id, key)
         own["seat_id"] = _create_viewer(member_id, key)
         own.update(_claim(staff, _create_viewer(member_id, f"{key}-claimed"), installation))
 
 
+def _invite(staff: Actor, member_id: str, email: str) -> str:
+    seat = {"roles": [Role.viewer], "member_id": member_id, "authority": ""}
+    return db.run(invite_person, staff, email=email, name="", **seat).id
+
+
 def _redirect_invitation(staff: Actor, member_id: str, key: str) -> str:
     """Create an invitation that its recipient has redirected to a colleague."""
-    invitation = db.run(
-        invite_person,
-        staff,
-        email=f"away-{key}@company.example",
-        name="",
-        roles=[Role.viewer],
-        member_id=member_id,
-        authority="",
-    )
-    message = db.Base.metadata.tables["message"].c
-    with db.get_database().readers() as session:
-        secret = session.scalar(sa.select(message.secret).where(message.recipient == invitation.email))
-    token = mailer.get_mailer().decrypt(secret)["path"].rpartition("/")[2]
-    db.run(
-        redirect_invitation,
-        system_actor(staff.at),
-        token=token,
-        name="Colleague",
-        email=f"colleague-{key}@company.example",
-    )
-    return invitation.id
+    email = f"away-{key}@company.example"
+    invitation_id = _invite(staff, member_id, email)
+    colleague = {"name": "Colleague", "email": f"colleague-{key}@company.example"}
+    db.run(redirect_invitation, system_actor(staff.at), token=_read_emailed_token(email), **colleague)
+    return invitation_id
 
 
 def _claim(staff: Actor, seat_id: str, installation: Any) -> dict[str, str]:

@@ -1,4 +1,4 @@
-"""Request the routes of some blueprints, and compare the responses with matrix.csv.
+"""Request every route, and compare the responses with matrix.csv.
 
 The soak requests every cell of the matrix. Other runs request those that `sample_cells` selects.
 """
@@ -6,10 +6,9 @@ The soak requests every cell of the matrix. Other runs request those that `sampl
 import html
 import re
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from hashlib import sha256
 from itertools import groupby
 from typing import Final
 from zlib import crc32
@@ -18,29 +17,15 @@ import sqlalchemy as sa
 from werkzeug.routing import Rule
 from werkzeug.test import TestResponse
 
-from portal.db import Base
 from tests.application.access import walk
 from tests.application.access.walk import MatrixRow
 from tests.application.access.world import MEMBER_PERSONAS, STAFF_PERSONAS, World, sign_in
+from tests.application.demo_site import hash_tables
 from tests.support.crawl import SimilarUrlFilter, resolve_local_url
 from tests.support.tiers import SOAK
 
-BLUEPRINTS: Final[Mapping[str, Sequence[str]]] = {
-    "test_letter_routes": ("campaigns", "drafting", "evidence", "letters", "sending", "signoffs", "status"),
-    "test_association_routes": (
-        "", "api", "assets", "audit", "backup", "correspondence", "help", "home", "identity", "layout", "members",
-        "microsoft", "notifications", "people", "privacy", "rehearsal", "reports", "settings", "styleguide",
-        "system", "tasks", "v1", "works",
-    ),
-}  # fmt: skip
-"""The blueprints of each test module, so that two workers can share them. "" stands for no blueprint."""
-
 REJECTED: Final = frozenset({"401", "403", "404"})
 _ROLES: Final = (*MEMBER_PERSONAS, *STAFF_PERSONAS)
-
-# What a GET may change (invariant 9). No single sign-on starts here, because no provider responds.
-_EXEMPT_COLUMNS: Final = {"session": {"last_seen_at"}, "api_token": {"last_used_at"}}
-_EXEMPT_TABLES: Final = {"throttle", "letter_editor"}
 
 
 @dataclass
@@ -54,10 +39,6 @@ class Results:
     wrong_heads: list[str] = field(default_factory=list)
     changed_tables: list[str] = field(default_factory=list)
     dead_links: list[str] = field(default_factory=list)
-
-
-def get_blueprint(endpoint: str) -> str:
-    return endpoint.rpartition(".")[0]
 
 
 def sample_cells(row: MatrixRow, access: str) -> dict[str, tuple[str, ...]]:
@@ -93,8 +74,8 @@ def _pick(row: MatrixRow, personas: Sequence[str]) -> list[str]:
     return [personas[crc32(" ".join(row.key).encode()) % len(personas)]] if personas else []
 
 
-def request_routes(world: World, blueprints: Collection[str]) -> Results:
-    """Request every route of *blueprints*. A POST is rolled back; what a GET or HEAD writes is reported."""
+def request_routes(world: World) -> Results:
+    """Request every route. A POST is rolled back; what a GET or HEAD writes is reported."""
     results, matrix = Results(), {row.key: row for row in walk.read_matrix()}
     # test_matrix.py reports the routes that have no row.
     routes = [
@@ -102,24 +83,23 @@ def request_routes(world: World, blueprints: Collection[str]) -> Results:
         for rule, method in walk.routes(world)
         if (key := (rule.endpoint, method, rule.rule)) in matrix
     ]
-    selected = [(rule, row) for rule, row in routes if get_blueprint(row.endpoint) in blueprints]
     url_filters: defaultdict[str, SimilarUrlFilter] = defaultdict(lambda: SimilarUrlFilter(2 if SOAK else 1))
     collect_links = partial(_collect_links, results, url_filters)
 
     def get_batch(route: tuple[Rule, MatrixRow]) -> object:
-        """Hashing every table is slow, so only the soak does it for each route."""
-        return route[1].key if SOAK else get_blueprint(route[1].endpoint)
+        """Hashing every table is slow, so only the soak does it for each route, not each blueprint."""
+        return route[1].key if SOAK else route[1].endpoint.rpartition(".")[0]
 
     with world.database.read.connect() as connection:
-        digests, version = _hash_tables(world), _get_data_version(connection)
-        for _batch, batch_routes in groupby(selected, get_batch):
+        digests, version = hash_tables(world.database), _get_data_version(connection)
+        for _batch, batch_routes in groupby(routes, get_batch):
             writers = []
             for rule, row in batch_routes:
                 _request_route(world, rule, row, results, collect_links)
                 if version != (version := _get_data_version(connection)):
                     writers.append(f"{row.method} {row.address}")
             if writers:
-                before, digests = digests, _hash_tables(world)
+                before, digests = digests, hash_tables(world.database)
                 results.changed_tables += [
                     f"{table} was changed by one of: {', '.join(writers)}"
                     for table in before
@@ -204,19 +184,6 @@ def _find_dead_links(
 
 
 # --- Changes to the database ---
-
-
-def _hash_tables(world: World) -> dict[str, str]:
-    """Return a digest of each table's rows, without what a GET may change."""
-    digests = {}
-    with world.database.read.connect() as connection:
-        for table in Base.metadata.sorted_tables:
-            if table.name not in _EXEMPT_TABLES:
-                exempt = _EXEMPT_COLUMNS.get(table.name, ())
-                columns = [column for column in table.columns if column.name not in exempt]
-                rows = sorted(repr(tuple(row)) for row in connection.execute(sa.select(*columns)))
-                digests[table.name] = sha256("\n".join(rows).encode()).hexdigest()
-    return digests
 
 
 def _get_data_version(connection: sa.Connection) -> object:

@@ -1,7 +1,6 @@
 """matrix.csv lists every route and agrees with the permission policy. These tests send no requests."""
 
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
@@ -52,12 +51,6 @@ def test_matrix_lists_every_ownership_of_every_route(empty_world: World, matrix:
         assert tuple(row.cells["viewer"]) == walk.ownerships(rules[row.endpoint, row.address]), row.key
         if "_id>" in row.address:
             assert "none" in row.cells["viewer"], row.address
-
-
-def test_every_blueprint_is_requested_by_exactly_one_test_module(matrix: list[MatrixRow]) -> None:
-    assigned = [blueprint for blueprints in responses.BLUEPRINTS.values() for blueprint in blueprints]
-    assert sorted(assigned) == sorted({responses.get_blueprint(row.endpoint) for row in matrix})
-    assert set(responses.BLUEPRINTS) == {path.stem for path in Path(__file__).parent.glob("test_*_routes.py")}
 
 
 def test_request_sample_has_every_permitted_role_and_each_kind_of_outsider(

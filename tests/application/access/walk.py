@@ -1,11 +1,14 @@
 """Build the access matrix: the status code of every route, for every persona and ownership."""
 
 import csv
+import io
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass
 from itertools import count
 from pathlib import Path
-from typing import Final, Self
+from typing import Final
+from unittest.mock import patch
 
 from sqlalchemy.orm import Session
 from werkzeug.routing import Rule
@@ -257,26 +260,24 @@ def build_matrix_row(
     return MatrixRow(rule.endpoint, method, rule.rule, cells)
 
 
-class roll_back_transactions:  # noqa: N801
-    """A context manager in which every transaction runs to the end and is then rolled back.
+@contextmanager
+def roll_back_transactions() -> Iterator[None]:
+    """Run every transaction to the end and then roll it back.
 
     Stored files are not removed either, because the rows that name them return.
     """
 
-    def __enter__(self) -> Self:
-        self._commit, self._remove = db.transactions._commit, FileStore.remove
+    def roll_back(session: Session) -> None:
+        session.flush()
+        for hook in session.info.get(db.transactions._HOOKS, {}).values():
+            hook(session)
+        session.rollback()
 
-        def roll_back(session: Session) -> None:
-            session.flush()
-            for hook in session.info.get(db.transactions._HOOKS, {}).values():
-                hook(session)
-            session.rollback()
-
-        db.transactions._commit, FileStore.remove = roll_back, lambda *_: None
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        db.transactions._commit, FileStore.remove = self._commit, self._remove
+    with (
+        patch.object(db.transactions, "_commit", roll_back),
+        patch.object(FileStore, "remove", lambda *_: None),
+    ):
+        yield
 
 
 # --- CSV file ---
@@ -284,8 +285,6 @@ class roll_back_transactions:  # noqa: N801
 
 def format_matrix(rows: Iterable[MatrixRow]) -> str:
     """Return the matrix as CSV text."""
-    import io
-
     text = io.StringIO(newline="")
     writer = csv.writer(text, lineterminator="\n")
     writer.writerow(["endpoint", "method", "address", "whose", *PERSONAS])
