@@ -7,7 +7,7 @@ import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
-from portal.core.actor import Actor, system_actor
+from portal.core.actor import Actor
 from portal.core.errors import PortalError
 from portal.core.permissions import Role
 from portal.correspondence import service as correspondence
@@ -17,6 +17,8 @@ from portal.correspondence.entries import add_note
 from portal.correspondence.escalation import mandates
 from portal.correspondence.inquiries import forward_inquiry, raise_inquiry
 from portal.correspondence.models import DeliveryChannel
+from portal.drafting.composition.brief import Brief, brief_from_toml
+from portal.drafting.wizard import examples
 from portal.evidence import offers
 from portal.letters import service as letters
 from portal.letters import supplements
@@ -26,6 +28,13 @@ from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.tally import get_verdict
 from tests.support.issuing import issue_letter
+
+
+def load_example_brief() -> Brief:
+    """Return the demo's brief, with its four exhibits."""
+    return brief_from_toml(
+        examples.load_example_brief("brief.toml", datetime.now(UTC).date()).encode(), "brief.toml"
+    )
 
 
 def finish_demo_campaign(app: Flask) -> None:
@@ -60,21 +69,14 @@ def _signatories() -> Iterator[Actor]:
     with db.get_database().read.connect() as connection:
         ids = connection.scalars(sa.text("SELECT id FROM member ORDER BY id")).all()
     for member_id in ids:
-        seats = db.read(
-            lambda session, _a, member=member_id: list_active_seats(session, member, Role.signatory),
-            _system(),
-        )
+        seats = db.fetch(list_active_seats, member_id, Role.signatory)
         yield from (scenario.actor_for_seat(seat, datetime.now(UTC)) for seat in seats[:1])
 
 
 def _staff(role: Role) -> Actor:
     """Return an actor for the staff user with *role* who has the fewest other roles."""
-    seats = db.read(lambda session, _actor: list_active_seats(session, None, role), _system())
+    seats = db.fetch(list_active_seats, None, role)
     return scenario.actor_for_seat(min(seats, key=lambda seat: len(seat.roles)), datetime.now(UTC))
-
-
-def _system() -> Actor:
-    return system_actor(datetime.now(UTC))
 
 
 def _approve(actor: Actor, round_id: str) -> None:
@@ -119,13 +121,8 @@ def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
                 note="Came back unopened.",
             )
     demands = db.read(correspondence.list_issue_demands, staff, issue_id=issue_id)
-    assessed = dict(
-        zip(
-            (demand.number for demand in demands),
-            [Assessment.partly, *[Assessment.refused] * 9],
-            strict=False,
-        )
-    )
+    assessed = {demand.number: Assessment.refused for demand in demands}
+    assessed[demands[0].number] = Assessment.partly
     db.run(
         correspondence.record_response,
         staff,

@@ -3,10 +3,11 @@
 import sqlite3
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import Any
 
 from flask import Flask
 from playwright.sync_api import Browser, BrowserContext
@@ -68,8 +69,7 @@ class Site:
     def cookie(self, visitor: SiteVisitor, language: str) -> str:
         """Open a session for *visitor* in *language* and return the value of its cookie."""
         db.set_database(self.database)  # Another site may have been opened and closed since.
-        with sqlite3.connect(self.folder / "rensho.db", timeout=10) as database:
-            database.execute("UPDATE person SET language = ? WHERE id = ?", (language, visitor.person_id))
+        self.query("UPDATE person SET language = ? WHERE id = ?", language, visitor.person_id)
         session = start_test_session(visitor.person_id, visitor.seat_id)
         return encode_cookie(self.app, session.token, language=language)
 
@@ -78,20 +78,21 @@ class Site:
         table = {"drafts": "letter"}.get(kind := pattern.split("/")[1], kind.removesuffix("s"))
         if "*" not in pattern:
             return pattern
-        with sqlite3.connect(self.folder / "rensho.db", timeout=10) as database:
-            (newest,) = database.execute(f"SELECT max(id) FROM {table}").fetchone()
-        return pattern.replace("*", str(newest))
+        return pattern.replace("*", self.query(f"SELECT max(id) FROM {table}")[0])
+
+    def query(self, statement: str, *parameters: object) -> list[Any]:
+        """Run and commit an SQL statement. Return the first column of its result."""
+        with closing(sqlite3.connect(self.folder / "rensho.db", timeout=10)) as database, database:
+            return [row[0] for row in database.execute(statement, parameters)]
 
     @contextmanager
     def broken(self, table: str) -> Iterator[None]:
         """Temporarily rename *table*, so that any request that needs it fails with an unhandled error."""
-        with sqlite3.connect(self.folder / "rensho.db", timeout=10) as database:
-            database.execute(f"ALTER TABLE {table} RENAME TO {table}_away")
+        self.query(f"ALTER TABLE {table} RENAME TO {table}_away")
         try:
             yield
         finally:
-            with sqlite3.connect(self.folder / "rensho.db", timeout=10) as database:
-                database.execute(f"ALTER TABLE {table}_away RENAME TO {table}")
+            self.query(f"ALTER TABLE {table}_away RENAME TO {table}")
 
 
 @contextmanager
@@ -109,31 +110,21 @@ def site(state: str, folder: Path) -> Iterator[Site]:
         log_origin=origin,
     )
     app = create_app(settings)
-    database, mail = db.get_database(), mailer.get_mailer()
+    database = db.get_database()
     db.run_migrations(database)
     if is_demo:
         demo.create_demo_data(datetime.now(UTC), app.extensions["rensho-installation"])
     if state == "after the letter":
-        with ThreadPoolExecutor(
-            1
-        ) as executor:  # Sealing needs its own event loop; Playwright's may run in this thread.
+        # Sealing needs its own event loop; Playwright's may run in this thread.
+        with ThreadPoolExecutor(1) as executor:
             executor.submit(finish_demo_campaign, app).result()
         _attest_log(app)
     database.dispose()
     environment = {"RENSHO_SECRET_KEY": SECRET, "RENSHO_LOG_ORIGIN": origin}
     try:
         with running_portal(folder, demo=is_demo, port=port, fast=True, **environment) as running:
-            db.set_database(database)
-            mailer.configure_mailer(mail)
-            yield Site(
-                state,
-                running.url,
-                folder,
-                app,
-                database,
-                _visitors(folder) if is_demo else {},
-                running.pid,
-            )
+            visitors = _visitors(folder) if is_demo else {}
+            yield Site(state, running.url, folder, app, database, visitors, running.pid)
     finally:
         db.set_database(None)
         mailer.configure_mailer(None)

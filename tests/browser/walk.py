@@ -9,7 +9,6 @@ language in the soak.
 """
 
 import re
-import sqlite3
 from collections import deque
 from collections.abc import Callable, Hashable, Iterator, Mapping
 from contextlib import contextmanager
@@ -171,8 +170,7 @@ def endpoint_of(app: Flask, path: str, method: str = "GET") -> str:
 
 def list_campaign_paths(site: Site) -> list[str]:
     """Return the paths of every campaign's pages, whether or not they are currently linked."""
-    with sqlite3.connect(site.folder / "rensho.db", timeout=10) as database:
-        ids = [row[0] for row in database.execute("SELECT id FROM campaign")]
+    ids = site.query("SELECT id FROM campaign")
     rules = [rule for rule in site.app.url_map.iter_rules() if rule.arguments == {"campaign_id"}]
     return [
         rule.rule.replace("<campaign_id>", campaign_id)
@@ -188,8 +186,7 @@ def list_unlinked_paths(site: Site) -> list[str]:
         SELECT '/rounds/' || id || '/heard' FROM round
         UNION ALL SELECT '/rounds/' || id || '/what-if' FROM round
     """
-    with sqlite3.connect(site.folder / "rensho.db", timeout=10) as database:
-        return [row[0] for row in database.execute(query)]
+    return site.query(query)
 
 
 def resolve_portal_path(url: str, base: str, href: str) -> str:

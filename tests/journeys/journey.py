@@ -27,14 +27,8 @@ class Journey:
     """An installation, its mail and its users. With ``plain``, they use the keyboard and no JavaScript."""
 
     def __init__(self, browser, portal, folder, language, wishes, *, plain):
-        self.browser, self.portal, self.folder, self.language, self.plain = (
-            browser,
-            portal,
-            folder,
-            language,
-            plain,
-        )
-        self.wishes = wishes
+        self.browser, self.portal, self.folder = browser, portal, folder
+        self.language, self.plain, self.wishes = language, plain, wishes
         self.mail, self.users = Mailboxes(portal.data / "outbox"), []
         self.axe = not plain
 
@@ -114,6 +108,17 @@ class Journey:
         member.press("Sign in")
         return member
 
+    def open_link(self, email, *, checked=False):
+        """Open the oldest unread personal link on a phone, and return its user."""
+        member = self.add_user(email, checked=checked, viewport=PHONE)
+        member.link = self.mail.take(email, SIGN_LINK)[0]
+        member.open(member.link)
+        return member
+
+    def enter_code(self, user, button="Continue"):
+        user.enter_credential("Six-digit code", self.mail.take(user.email, CODE)[0])
+        user.press(button)
+
     def sign(self, email, *, works=False, checked=False, naming="public", subject=""):
         member = self.add_user(email, checked=checked, viewport=PHONE)
         subject = subject or msg("Please review and sign: %(subject)s", subject="").render(self.language)
@@ -132,8 +137,7 @@ class Journey:
         )
         member.press("Approve and sign")
         if not works:
-            member.enter_credential("Six-digit code", self.mail.take(email, CODE)[0])
-            member.press("Confirm and sign")
+            self.enter_code(member, "Confirm and sign")
         member.see("Your answer has been recorded.")
         return member.take_counts()
 

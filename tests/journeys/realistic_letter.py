@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from playwright.sync_api import expect
 
 from portal.core.i18n.messages import msg
-from tests.journeys.journey import CODE, PHONE, SIGN_LINK
+from tests.journeys.journey import PHONE, SIGN_LINK
 
 
 @dataclass
@@ -31,11 +31,6 @@ def open_email(journey, company, subject):
     return user
 
 
-def enter_code(journey, user, button="Continue"):
-    user.enter_credential("Six-digit code", journey.mail.take(user.email, CODE)[0])
-    user.press(button)
-
-
 def expand(user, label):
     user.activate(user.page.locator("summary", has_text=user.translate(label)).first)
 
@@ -53,7 +48,7 @@ def upload_list(journey, user, company):
 
 def submit_list(journey, user, company):
     user.press("Upload your works list")
-    enter_code(journey, user)
+    journey.enter_code(user)
     upload_list(journey, user, company)
 
 

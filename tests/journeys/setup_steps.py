@@ -1,17 +1,15 @@
 """Set-up steps for journeys, and other users' actions during them, run through the use cases."""
 
-import sqlite3
 import time
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 from portal import db
 from portal.campaigns.participation import list_participants
-from portal.core.actor import Actor, StepUpProof, system_actor
+from portal.core.actor import Actor, system_actor
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.composition import brief as briefs
-from portal.drafting.wizard import examples
 from portal.identity.people.service import create_person
 from portal.members.invitations.service import invite_person
 from portal.members.registry.service import create_member
@@ -21,7 +19,10 @@ from portal.rehearsal import scenario
 from portal.signoffs.dto import RoundView
 from portal.signoffs.quorum.rules import parse_rule
 from portal.signoffs.rounds.opening import open_round
+from tests.application.demo_after_issue import load_example_brief
 from tests.browser.site import Site
+from tests.support.actors import refresh_actor
+from tests.support.audit.contents import read_emails
 from tests.support.sessions import ensure_authenticator
 
 PASSWORD = "paper boats under the bridge"
@@ -67,16 +68,9 @@ def _create_user(email: str, name: str, title: str, roles: list[Role], member_id
     return scenario.actor_for_seat(seat, datetime.now(UTC))
 
 
-def load_example() -> briefs.Brief:
-    """Return the bundled example brief, with its four exhibits."""
-    return briefs.brief_from_toml(
-        examples.load_example_brief("brief.toml", datetime.now(UTC).date()).encode(), "brief.toml"
-    )
-
-
 def load_brief_without_exhibits() -> briefs.Brief:
     """Return the example brief without exhibits, with every fact stated on belief."""
-    brief = load_example()
+    brief = load_example_brief()
     facts = tuple(replace(fact, basis=briefs.FactBasis.belief, exhibits=()) for fact in brief.facts)
     return replace(brief, facts=facts, exhibits=())
 
@@ -109,7 +103,7 @@ def invite_member_to_campaign(staff: Actor) -> str:
 
 def publish_first_draft(staff: Actor, campaign_id: str) -> drafting.RevisionView:
     return scenario.publish_draft(
-        _now(staff), campaign_id, load_brief_without_exhibits(), "The first revision."
+        refresh_actor(staff), campaign_id, load_brief_without_exhibits(), "The first revision."
     )
 
 
@@ -119,7 +113,7 @@ def open_vote(staff: Actor, revision: drafting.RevisionView) -> RoundView:
     campaign_id = db.fetch(drafting.load_letter, revision.letter_id).campaign_id
     return db.run(
         open_round,
-        _now(staff),
+        refresh_actor(staff),
         letter_id=revision.letter_id,
         rule=parse_rule(rule),
         deadline=datetime.now(UTC) + timedelta(days=8),
@@ -127,32 +121,18 @@ def open_vote(staff: Actor, revision: drafting.RevisionView) -> RoundView:
     )
 
 
-def _now(actor: Actor) -> Actor:
-    """Return *actor* with its time and step-up proof set to now."""
-    now = datetime.now(UTC)
-    return replace(actor, at=now, proof=StepUpProof(None, "", now))
-
-
 def mailed_link(portal: Site, email: str) -> str:
     """Wait for an invitation to *email* and return the link in the newest one."""
     until = time.monotonic() + 60
-    while not (token := _invitation_to(portal, email)):
+    while True:
+        for mail in reversed(read_emails(portal.folder / "outbox")):
+            if mail.to == email and (invitation := scenario.parse_invitation_email(mail.path)):
+                return f"{portal.url}/invitation/{invitation[1]}"
         assert time.monotonic() < until, f"no invitation came by mail to {email}"
-        time.sleep(0.2)
-    return f"{portal.url}/invitation/{token}"
-
-
-def _invitation_to(portal: Site, email: str) -> str | None:
-    for path in sorted((portal.folder / "outbox").glob("*.eml"), reverse=True):  # Newest first.
-        if email.encode() in path.read_bytes():  # Much faster than parsing the message.
-            invitation = scenario.parse_invitation_email(path)
-            if invitation is not None and invitation[0] == email:
-                return invitation[1]
-    return None
+        time.sleep(0.05)
 
 
 def get_only_id(portal: Site, table: str) -> str:
     """Return the ID of the only row in *table*."""
-    with sqlite3.connect(portal.folder / "rensho.db", timeout=10) as database:
-        ((row_id,),) = database.execute(f"SELECT id FROM {table}").fetchall()
-    return str(row_id)
+    (row_id,) = portal.query(f"SELECT id FROM {table}")
+    return row_id

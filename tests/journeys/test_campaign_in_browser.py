@@ -13,8 +13,8 @@ from playwright.sync_api import Browser
 
 from portal.core.i18n.messages import msg
 from portal.rehearsal import demo, scenario
+from tests.application.demo_after_issue import load_example_brief
 from tests.journeys.people import Person, open_user_browser
-from tests.journeys.setup_steps import load_example
 from tests.support.audit.wishes import Wishes
 from tests.support.programs import require_program
 from tests.support.servers import ROOT, RunningPortal, running_portal
@@ -200,7 +200,7 @@ def write_and_circulate_letter(sakura: Person, folder: Path) -> None:
     sakura.clicks("Letters")
     sakura.clicks("Write letter")
     brief = folder / "brief.toml"
-    brief.write_text(tomli_w.dumps(load_example().as_json()), encoding="utf-8")
+    brief.write_text(tomli_w.dumps(load_example_brief().as_json()), encoding="utf-8")
     sakura.chooses("Upload a file")
     sakura.uploads_file("Letter file", brief)
     sakura.clicks("Continue")

@@ -1,14 +1,13 @@
 """People leave, hand over and are corrected before and after a letter is sent. A second letter follows."""
 
 import csv
-from email import message_from_bytes, policy
 
 import pytest
 
 from tests.journeys.counting import CountingUser, Counts
 from tests.journeys.first_week import Contact, import_and_invite
 from tests.journeys.journey import PHONE, SIGN_LINK
-from tests.journeys.links import enter_code, open_link
+from tests.support.audit.contents import read_emails
 from tests.support.pdf.poppler import extract_pdf_text
 from tools.datasets import TEST_DATA
 
@@ -40,7 +39,7 @@ def approve(journey, member, company, *, with_code=True):
     journey.choose_naming(member, company)
     member.press("Approve and sign")
     if with_code:
-        enter_code(journey, member, "Confirm and sign")
+        journey.enter_code(member, "Confirm and sign")
     member.see("Your answer has been recorded.")
 
 
@@ -51,27 +50,27 @@ def assert_link_has_ended(member):
 
 def hand_over(journey, company):
     """The manager hands over to the director, who signs. Return the manager."""
-    assistant = open_link(journey, ASSISTANT, checked=True)
+    assistant = journey.open_link(ASSISTANT, checked=True)
     assistant.see("Its signer is Aiko Mori")
     journey.mail.take(DIRECTOR, SIGN_LINK, subject="Copy")
-    manager = open_link(journey, MANAGER, checked=True)
+    manager = journey.open_link(MANAGER, checked=True)
     manager.press("Ask someone else to sign")
-    enter_code(journey, manager, "Continue")
+    journey.enter_code(manager, "Continue")
     manager.tick(f"Ren Aoki · {DIRECTOR}")
     assert not manager.find_field("Future letters too").is_checked()
     manager.press("Send request")
-    approve(journey, open_link(journey, DIRECTOR), company)
+    approve(journey, journey.open_link(DIRECTOR), company)
     return manager
 
 
 def correct_address(journey, secretary, company):
-    wrong = open_link(journey, MISTYPED)
+    wrong = journey.open_link(MISTYPED)
     open_company(journey, secretary, company)
     secretary.press("Correct details Sam Okafor")
     secretary.fill("Email address", CORRECTED)
     secretary.press("Save")
     assert_link_has_ended(wrong)
-    member = open_link(journey, CORRECTED)
+    member = journey.open_link(CORRECTED)
     approve(journey, member, company)
     assert member.take_counts() == Counts(3, 2, 1)
 
@@ -132,12 +131,12 @@ def send_second_letter(journey, secretary, signers):
 
 
 def replace_leaver(journey, secretary, company):
-    leaver = open_link(journey, LEAVER)
+    leaver = journey.open_link(LEAVER)
     leaver.press("View your company’s answer")
-    enter_code(journey, leaver, "Continue")
+    journey.enter_code(leaver, "Continue")
     remove_person(journey, secretary, company, "Yui Ono", "Taro Ueda", SUCCESSOR)
     assert_link_has_ended(leaver)
-    approve(journey, open_link(journey, SUCCESSOR), company)
+    approve(journey, journey.open_link(SUCCESSOR), company)
 
 
 def sign_for_group(journey, companies):
@@ -149,9 +148,7 @@ def sign_for_group(journey, companies):
 
 
 def count_emails(journey, email, text=""):
-    paths = journey.mail.folder.glob("*.eml")
-    mails = (message_from_bytes(path.read_bytes(), policy=policy.default) for path in paths)
-    return sum(email in mail["To"] and text in mail.get_body(("plain",)).get_content() for mail in mails)
+    return sum(email in mail.to and text in mail.body for mail in read_emails(journey.mail.folder))
 
 
 def run_journey(journey, companies):
@@ -182,7 +179,7 @@ def run_journey(journey, companies):
     replace_leaver(journey, secretary, left)
     sign_for_group(journey, group)
     for email, company in others.items():
-        member = open_link(journey, email)
+        member = journey.open_link(email)
         approve(journey, member, company)
         member.page.close()
 
@@ -193,7 +190,7 @@ def run_journey(journey, companies):
         assert extract_pdf_text(next(mail.iter_attachments()).get_content()) == text
     manager.open(manager.link)
     manager.press("Email me a code")
-    enter_code(journey, manager, "Continue")
+    journey.enter_code(manager, "Continue")
     manager.see("The letter has been issued")
     assert count_emails(journey, ASSISTANT) == 2
     assert [count_emails(journey, email) for email in (MISTYPED, LEAVER)] == [2, 3]

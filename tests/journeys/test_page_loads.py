@@ -21,6 +21,7 @@ from portal.core.ids import new_id
 from portal.members.invitations.answers import accept_invitation
 from portal.members.seats.service import load_seat
 from portal.rehearsal import scenario
+from tests.application.demo_after_issue import load_example_brief
 from tests.browser.site import Site
 from tests.journeys.people import Person, open_user_browser
 from tests.journeys.setup_steps import (
@@ -32,7 +33,6 @@ from tests.journeys.setup_steps import (
     create_staff,
     get_only_id,
     invite_member_to_campaign,
-    load_example,
     mailed_link,
     open_vote,
     publish_first_draft,
@@ -267,7 +267,7 @@ def write_and_send_letter(sakura: Person, folder: Path) -> None:
     sakura.clicks("Letters")
     sakura.clicks("Write letter")
     brief = folder / "brief.toml"
-    brief.write_text(tomli_w.dumps(load_example().as_json()), encoding="utf-8")
+    brief.write_text(tomli_w.dumps(load_example_brief().as_json()), encoding="utf-8")
     sakura.chooses("Upload a file")
     sakura.uploads_file("Letter file", brief)
     sakura.clicks("Continue")

@@ -2,7 +2,6 @@
 
 import json
 import re
-import sqlite3
 from typing import Any
 
 import pytest
@@ -144,8 +143,7 @@ def sign_letter_with_passkey(naoko: Person, wishes: Wishes) -> None:
 
 
 def get_signoff_factors(portal: Site) -> list[str]:
-    with sqlite3.connect(portal.folder / "rensho.db", timeout=10) as database:
-        ((evidence,),) = database.execute("SELECT act FROM signoff").fetchall()
+    (evidence,) = portal.query("SELECT act FROM signoff")
     return [factor["kind"] for factor in json.loads(evidence)["evidence"]["proof"]["factors"]]
 
 

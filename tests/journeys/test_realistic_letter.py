@@ -14,7 +14,6 @@ from playwright.sync_api import expect
 from tests.journeys.counting import Counts
 from tests.journeys.realistic_letter import (
     Company,
-    enter_code,
     expand,
     open_email,
     rewrite,
@@ -101,7 +100,7 @@ def sign(journey, user, company, *, naming=None, has_code=False):
         user.tick("Name us publicly")
     user.press("Approve and sign")
     if not has_code:
-        enter_code(journey, user, "Confirm and sign")
+        journey.enter_code(user, "Confirm and sign")
         user.see("Your company has submitted a works list, which your signature will cover.")
         user.press("Sign with these details")
     user.see("Your answer has been recorded.")
@@ -130,7 +129,7 @@ def comment_and_propose(journey, company):
         user.activate(user.page.locator("p", has_text="publish your findings").get_by_role("link"))
     user.fill("Your comment", "Could we ask for all of them?")
     user.press("Add comment")
-    enter_code(journey, user, "Confirm and send")
+    journey.enter_code(user, "Confirm and send")
     user.see("Could we ask for all of them?")
     counts = user.take_counts()
     assert counts.is_within(FIRST_COMMENT), f"First comment: {counts}"
@@ -156,7 +155,7 @@ def accept_and_send(secretary):
 def delegate_list(journey, company):
     user = open_email(journey, company, PLEASE_SIGN)
     user.press("Upload your works list")
-    enter_code(journey, user)
+    journey.enter_code(user)
     user.press("Ask a colleague to upload the list")
     colleague = Company(company.name, "Noor Haddad", "noor@northgate.example")
     user.fill("Their full name", colleague.signer)
@@ -212,7 +211,7 @@ def decline(journey, company):
     user.activate(user.find_control("Decline"))
     user.fill("Reason for declining (optional)", "March is too late.")
     user.press("Send answer")
-    enter_code(journey, user, "Confirm and send")
+    journey.enter_code(user, "Confirm and send")
     user.see("Your answer has been recorded.")
 
 
@@ -317,7 +316,7 @@ def test_six_companies_take_a_letter_from_comments_to_publication(start_journey,
 
     user = open_email(journey, harbour, "Published: %(subject)s (%(reference)s)")
     user.press("Email me a code")
-    enter_code(journey, user)
+    journey.enter_code(user)
     user.press("Remove our name from the public page")
     user.press("Remove name")
     user.press("Public page")

@@ -4,7 +4,7 @@ import pytest
 
 from tests.journeys.counting import Counts
 from tests.journeys.journey import PASSWORD, PHONE, SIGNERS
-from tests.journeys.realistic_letter import Company, enter_code, expand, open_email
+from tests.journeys.realistic_letter import Company, expand, open_email
 from tests.support.cli import run_command
 from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 
@@ -62,7 +62,7 @@ def ask_to_sign(journey, company, url, *, is_public_page=False):
     user.fill("Your work email address", company.email)
     journey.choose_naming(user, company.name)
     user.press("Approve and sign")
-    enter_code(journey, user, "Confirm and sign")
+    journey.enter_code(user, "Confirm and sign")
     user.see("Your request has been sent")
     assert user.take_counts() == ASK_TO_SIGN
 
@@ -78,7 +78,7 @@ def download_receipt(journey, company):
     user = open_email(journey, company, ACCEPTED)
     link = user.page.url
     user.press("View your company’s answer")
-    enter_code(journey, user)
+    journey.enter_code(user)
     user.press("Receipt")
     assert "Sakura Kumono" in user.page.locator("main").inner_text(), "the receipt says who accepted it"
     receipt = user.download("Download receipt (PDF)", journey.folder / f"{company.email}.pdf")

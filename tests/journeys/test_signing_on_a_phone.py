@@ -4,7 +4,6 @@ import pytest
 
 from tests.journeys.counting import Counts
 from tests.journeys.journey import CODE, PHONE
-from tests.journeys.links import enter_code, open_link
 
 pytestmark = pytest.mark.browser
 
@@ -14,7 +13,7 @@ COMPANIES = {f"kai@{name.lower()}.example": f"{name} Press Ltd" for name in NAME
 
 
 def fill_answer(journey, email, works=()):
-    member = open_link(journey, email)
+    member = journey.open_link(email)
     if works:
         member.fill("Your works, one title per line", "\n".join(works))
     member.fill("Your job title", "Director")
@@ -56,7 +55,7 @@ def close_page_to_read_code(journey, email, works=()):
     open_tab(member).close()
     for text in ("Director", "Name us publicly", *works):
         member.see(text)
-    enter_code(journey, member, "Confirm and sign")
+    journey.enter_code(member, "Confirm and sign")
     member.see("Your answer has been recorded.")
     assert member.take_counts() == Counts(4, 2, 1)
 
@@ -101,7 +100,7 @@ def sign_with_previewed_file(journey, email):
     table = journey.folder / "works.csv"
     table.write_text("Title,Owner\nWinter Atlas,Ivy\n")
     member.find_field("Works list").set_input_files(table)
-    enter_code(journey, member, "Continue")
+    journey.enter_code(member, "Continue")
     member.see("Winter Atlas")
     member.press("Approve and sign with this list")
     member.see("Your answer has been recorded.")

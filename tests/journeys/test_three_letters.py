@@ -22,7 +22,7 @@ from tests.journeys.auditing import open_app
 from tests.journeys.counting import Counts
 from tests.journeys.journey import CODE, PHONE, SIGN_LINK
 from tests.journeys.people import place_cursor
-from tests.journeys.realistic_letter import Company, enter_code, rewrite, submit_list
+from tests.journeys.realistic_letter import Company, rewrite, submit_list
 from tests.support.audit.contents import read_emails
 from tests.support.audit.inventory import list_rows
 from tests.support.pdf.poppler import extract_pdf_text
@@ -92,7 +92,7 @@ def open_request(journey, company, subject):
 
 def approve(journey, user):
     user.press("Approve and sign")
-    enter_code(journey, user, "Confirm and sign")
+    journey.enter_code(user, "Confirm and sign")
 
 
 def sign_without_list(journey, user):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.journeys.journey import CODE, PHONE, SIGN_LINK, SIGNERS
+from tests.journeys.journey import PHONE, SIGN_LINK, SIGNERS
 
 pytestmark = pytest.mark.browser
 
@@ -15,11 +15,6 @@ def approve(journey, member, titles):
     member.page.fill(BOX, titles)
     journey.choose_naming(member, SIGNERS[member.email].rpartition(", ")[0])
     member.press("Approve and sign")
-
-
-def enter_code(journey, member, button):
-    member.enter_credential("Six-digit code", journey.mail.take(member.email, CODE)[0])
-    member.press(button)
 
 
 def correct(member, wrong, right):
@@ -40,13 +35,13 @@ def test_corrected_and_long_lists_are_sealed(start_journey):
     member = journey.add_user(by_link, viewport=PHONE)
     member.open(link)
     approve(journey, member, "Bluff Oyters\nNight Ferry")
-    enter_code(journey, member, "Confirm and sign")
+    journey.enter_code(member, "Confirm and sign")
     journey.mail.take(by_link, "Bluff Oyters", subject="Receipt")
     member = journey.add_user(by_link, viewport=PHONE)
     member.open(link)
     member.activate(member.page.locator("summary", has_text=member.translate("More options")))
     member.press("Change list")
-    enter_code(journey, member, "Continue")
+    journey.enter_code(member, "Continue")
     correct(member, "Oyters", "Oysters")
 
     member = journey.sign_in_with_code(signed_in)
@@ -63,7 +58,7 @@ def test_corrected_and_long_lists_are_sealed(start_journey):
     approve(journey, member, "\n".join(LONG_LIST))
     member.page.goto("about:blank")
     member.open(link)
-    enter_code(journey, member, "Confirm and sign")
+    journey.enter_code(member, "Confirm and sign")
     member.see("Your list has 500 works.")
     assert member.page.locator("#signed-titles li").all_inner_texts() == LONG_LIST[:20]
 

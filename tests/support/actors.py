@@ -43,6 +43,12 @@ def staff() -> Actor:
     return make_actor(Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator)
 
 
+def refresh_actor(actor: Actor) -> Actor:
+    """Return *actor* with its time and step-up proof set to now."""
+    at = datetime.now(UTC)
+    return replace(actor, at=at, proof=StepUpProof(None, "", at))
+
+
 def system_now(**later) -> Actor:
     """Return the system actor, now or the `timedelta` of *later* from now."""
     return system_actor(datetime.now(UTC) + timedelta(**later))

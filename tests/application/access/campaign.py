@@ -13,7 +13,7 @@ from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
 from portal.api.webhooks import service as webhooks
 from portal.campaigns.participation import answer_invitation
-from portal.core.actor import Actor, StepUpProof, system_actor
+from portal.core.actor import Actor, system_actor
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Role
@@ -35,7 +35,6 @@ from portal.identity.people.service import create_person
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.members.authority_rules import AuthorityBasis, AuthorityKind
-from portal.members.dto import SeatView
 from portal.members.invitations.referrals import redirect_invitation
 from portal.members.invitations.service import invite_person
 from portal.members.seats.authority import EvidenceUpload, claim_authority
@@ -60,9 +59,11 @@ from portal.works.claims.service import list_work_claims
 from portal.works.formats.spreadsheet import read_works_file
 from portal.works.lists.service import delete_row, get_works_list
 from portal.works.lists.uploads import confirm_upload, save_upload
+from tests.support.actors import refresh_actor
 from tests.support.arguments import make_offline_entry, make_submitted
 from tests.support.correspondence.rows import share_file
 from tests.support.drafting.discussion import store_read_confirmation
+from tests.support.factories import add_user
 from tests.support.issuing import issue_letter
 from tests.support.scenarios.corrections import load_texts, propose_texts
 
@@ -175,12 +176,6 @@ def _upload(actor: Actor, campaign_id: str, data: bytes, **options: bool) -> str
     return db.run(save_upload, actor, **scope, file_name="works.csv", data=data, result=result, **options).id
 
 
-def refresh_actor(actor: Actor) -> Actor:
-    """Return *actor* with its time and step-up proof set to now."""
-    at = datetime.now(UTC)
-    return replace(actor, at=at, proof=StepUpProof(None, "", at))
-
-
 def _first(table: str, **where: Any) -> str:
     """Return the lowest ID among the matching rows of *table*."""
     columns = db.Base.metadata.tables[table].c
@@ -196,13 +191,13 @@ def _publish(staff: Actor, campaign_id: str, brief: briefs.Brief) -> drafting.Re
 def _add_draft(result: CampaignIds, staff: Actor, campaign_id: str, brief: briefs.Brief) -> None:
     """Add a letter with two revisions and no vote."""
     first = _publish(staff, campaign_id, brief)
-    _append_sentence(staff, first.letter_id, "Soon.")
+    append_sentence(staff, first.letter_id, "Soon.")
     copy = db.read(working_copy.get_working_copy, staff, letter_id=first.letter_id)
     versions = {code: draft.version for code, draft in copy.items()}
     second = db.run(
         working_copy.publish_revision, staff, letter_id=first.letter_id, versions=versions, note="Second."
     )
-    _append_sentence(staff, first.letter_id, "Very soon.")
+    append_sentence(staff, first.letter_id, "Very soon.")
     # A completed brief, for the next letter.
     answers = {"brief": brief.as_json(), "version": 0}
     db.run(wizard.reset_wizard, staff, campaign_id=campaign_id, **answers)
@@ -249,7 +244,7 @@ def _add_discussion(result: CampaignIds, staff: Actor, actors: list[Actor]) -> N
         ids["resolved_comment_id"] = resolved.id
 
 
-def _append_sentence(staff: Actor, letter_id: str, sentence: str) -> None:
+def append_sentence(staff: Actor, letter_id: str, sentence: str) -> None:
     """Append a sentence to the longest paragraph in each language."""
     copy = db.read(working_copy.get_working_copy, staff, letter_id=letter_id)
     longest = {code: max(draft.text.splitlines(), key=len) for code, draft in copy.items()}
@@ -266,7 +261,7 @@ def _open(staff: Actor, letter_id: str) -> RoundView:
     return db.run(open_round, staff, letter_id=letter_id, rule="1", deadline=deadline)
 
 
-def _sign(actor: Actor, round_id: str, decision: str, **options: Any) -> ReceiptView:
+def submit_answer(actor: Actor, round_id: str, decision: str, **options: Any) -> ReceiptView:
     member_round = db.read(signoffs.get_member_round, actor, round_id=round_id)
     store_read_confirmation(actor, member_round.round.revision_id)
     return db.run(
@@ -291,7 +286,7 @@ def _add_open_vote(
     round_ = _open(staff, revision.letter_id)
     section = next(iter(revision.document.sections.values()))[0].id
     for actor in actors:
-        _sign(
+        submit_answer(
             actor,
             round_.id,
             "approve_with_reservation",
@@ -337,7 +332,7 @@ def _add_offline_answers(
     installation: Any,
 ) -> None:
     """Add two open votes with offline answers: confirmed in one, awaiting confirmation in the other."""
-    colleague = scenario.actor_for_seat(_staff(f"colleague-{campaign_id[-6:]}"), datetime.now(UTC))
+    colleague = add_user(Role.case_manager, language="en")
     for name, confirmed in (("heard_id", True), ("waiting_heard_id", False)):
         round_ = _open(staff, _publish(staff, campaign_id, brief).letter_id)
         if confirmed:
@@ -379,7 +374,7 @@ def _add_corrected_vote(
     revision = _publish(staff, campaign_id, brief)
     round_ = _open(staff, revision.letter_id)
     for actor in actors:
-        _sign(actor, round_.id, "approve")
+        submit_answer(actor, round_.id, "approve")
     colleague = replace(staff, person_id=actors[0].person_id)  # The proposer cannot also confirm.
     for reason in ("A comma.", "Another comma."):
         view = db.read(signoffs.get_round, staff, round_id=round_.id)
@@ -410,7 +405,7 @@ def _approved_round(staff: Actor, actors: list[Actor], campaign_id: str, brief: 
     revision = _publish(staff, campaign_id, brief)
     round_ = _open(staff, revision.letter_id)
     for actor in actors:
-        _sign(actor, round_.id, "approve")
+        submit_answer(actor, round_.id, "approve")
     return db.run(close_round, staff, round_id=round_.id)
 
 
@@ -556,13 +551,6 @@ def _create_viewer(member_id: str, key: str) -> str:
     system = system_actor(datetime.now(UTC))
     person = db.run(create_person, system, email=f"seat-{key}@company.example", name="Someone", language="en")
     return db.run(add_seat, system, person_id=person.id, member_id=member_id, roles=[Role.viewer]).id
-
-
-def _staff(name: str) -> SeatView:
-    """Create another case manager and return their seat."""
-    system = system_actor(datetime.now(UTC))
-    person = db.run(create_person, system, email=f"{name}@fca.example", name=name, language="en")
-    return db.run(add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
 
 
 def create_tasks(app: Flask, person_id: str, member_id: str | None) -> dict[str, str]:

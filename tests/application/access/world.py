@@ -22,9 +22,7 @@ from portal.core.actor import Actor, system_actor
 from portal.core.assurance import Assurance
 from portal.core.encryption import create_cipher
 from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Role
-from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.clauses import load_builtin_clauses
-from portal.drafting.wizard import examples
 from portal.identity.people.service import create_person
 from portal.identity.sessions import SessionGrant
 from portal.letters import letterhead
@@ -36,6 +34,8 @@ from portal.members.seats.service import add_seat, end_seat
 from portal.rehearsal import inputs, scenario
 from portal.signoffs.rounds.queries import get_round_row
 from tests.application.access import campaign
+from tests.application.demo_after_issue import load_example_brief
+from tests.support.actors import refresh_actor
 from tests.support.factories import configure
 from tests.support.rows import insert
 from tests.support.sessions import bypass_step_up, encode_cookie, start_test_session
@@ -193,9 +193,7 @@ def _populate(test_world: World, assurance: Assurance) -> None:
         for name, member_id in companies.items()
     }
     _people(test_world, system, companies["own"])
-    brief = briefs.brief_from_toml(
-        examples.load_example_brief("brief.toml", datetime.now(UTC).date()).encode(), "brief.toml"
-    )
+    brief = load_example_brief()
     first = campaign.build_campaign(test_world.app, staff, [actors["own"], actors["other"]], brief)
     second = campaign.build_campaign(test_world.app, staff, [actors["other"], actors["elsewhere"]], brief)
     for ids, ownership in ((first, "own"), (second, "other")):
@@ -221,7 +219,7 @@ def _populate(test_world: World, assurance: Assurance) -> None:
     test_world.things["own"]["twin_id"] = _company(staff, "twin", 4)  # Is in no campaign.
     shared_ids = {
         **_file_parameters(test_world),
-        **campaign.create_api_credentials(test_world.app, campaign.refresh_actor(staff), actors["own"]),
+        **campaign.create_api_credentials(test_world.app, refresh_actor(staff), actors["own"]),
     }
     for ownership in ("own", "other", "elsewhere"):
         test_world.things[ownership] |= shared_ids

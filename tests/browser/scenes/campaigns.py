@@ -1,26 +1,22 @@
 """Scenes of a campaign: invalid uploads, revisions, the vote and the letter."""
 
 import re
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.actor import Actor
-from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.antitrust import holds
-from portal.drafting.composition import brief as briefs
-from portal.drafting.wizard import examples
 from portal.jobs.models import Job
 from portal.letters.issuance import service as issuance
 from portal.members.registry.service import load_member
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
-from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.tally import get_pending_approvals, get_verdict
@@ -31,9 +27,9 @@ from portal.works.lists.service import get_works_list, replace_rows
 from portal.works.submissions.latest import get_latest_submissions
 from portal.works.submissions.service import load_submission_rows, submit_list
 from tests.application import demo_after_issue
+from tests.application.access.campaign import append_sentence, submit_answer
 from tests.browser.scenes.director import Director, check_navigation, file_submitter, staff
 from tests.browser.walk import Walker
-from tests.support.arguments import make_submitted
 from tests.support.drafting.letters import FINISHED
 from tests.support.pdf_files import make_covered_pdf
 from tests.support.tiers import PATIENCE
@@ -212,36 +208,17 @@ def show_finished_pdf(director: Director) -> None:
     director.run_as("sakura", scene)
 
 
-def _load_brief() -> briefs.Brief:
-    return briefs.brief_from_toml(
-        examples.load_example_brief("brief.toml", datetime.now(UTC).date()).encode(), "brief.toml"
-    )
-
-
 def second_letter(director: Director) -> str:
     """Create a second letter with one revision and return its ID."""
-    campaign, brief = director.ids("campaign")[0], _load_brief()
+    campaign, brief = director.ids("campaign")[0], demo_after_issue.load_example_brief()
     return scenario.publish_draft(staff(Role.case_manager), campaign, brief, "Another letter.").letter_id
-
-
-def _append_sentence(text: str) -> str:
-    """Append a sentence to the longest paragraph of *text*."""
-    longest = max(text.splitlines(), key=len)
-    return text.replace(longest, f"{longest} We ask for an answer in writing.", 1)
 
 
 def show_revision_changes(director: Director) -> None:
     """Show the changes between two revisions."""
     letter = second_letter(director)
     actor = staff(Role.case_manager)
-    copy = db.read(working_copy.get_working_copy, actor, letter_id=letter)
-    db.run(
-        working_copy.save_texts,
-        actor,
-        letter_id=letter,
-        versions={key: draft.version for key, draft in copy.items()},
-        texts={key: _append_sentence(draft.text) for key, draft in copy.items()},
-    )
+    append_sentence(actor, letter, "We ask for an answer in writing.")
     versions = {
         key: draft.version
         for key, draft in db.read(working_copy.get_working_copy, actor, letter_id=letter).items()
@@ -276,38 +253,17 @@ def show_antitrust_hold(director: Director) -> None:
 
 def show_reservation(director: Director) -> None:
     """Show an approval with a reservation to staff, and the page on which the member lifts it."""
-    site = director.site
     round_id = director.ids("round", "state = 'open'")[0]
-    actor = next(
-        signatory
-        for signatory in demo_after_issue._signatories()
-        if signatory.person_id == site.visitors["shota"].person_id
-    )
+    actor = director.actor_of("shota")
     member_round = db.read(signoffs.get_member_round, actor, round_id=round_id)
     revision = db.read(drafting.get_revision, actor, revision_id=member_round.round.revision_id)
     section = next(iter(revision.document.sections.values()))[0].id
-    db.run(
-        submit_signoff,
-        actor,
-        submitted=make_submitted(
-            round_id=round_id,
-            decision="approve_with_reservation",
-            displayed_digests=scenario.get_displayed_digests(member_round, actor),
-            key=new_id(),
-            consents={
-                "text": True,
-                "mandate": True,
-                "naming": "public",
-                "listing": "public",
-                "corrections": True,
-            },
-            reservation={"section_id": section, "text": "Please name the release too."},
-        ),
-    )
-    reservation = director.ids("reservation")[0]
+    reservation = {"section_id": section, "text": "Please name the release too."}
+    submit_answer(actor, round_id, "approve_with_reservation", reservation=reservation)
+    reservation_id = director.ids("reservation")[0]
 
     def as_member(walker: Walker) -> None:
-        walker.visit(f"/rounds/{round_id}/reservations/{reservation}/lift")
+        walker.visit(f"/rounds/{round_id}/reservations/{reservation_id}/lift")
         walker.visit(f"/rounds/{round_id}/sign")
         walker.visit("/")
 
@@ -365,7 +321,10 @@ def _show_unsealed_letter(director: Director, letter_id: str) -> None:
 def show_status_before_vote(director: Director) -> None:
     """Show Status for a new campaign. Once a letter is sent for signature, this URL redirects to its round."""
     campaign = scenario.set_up_campaign(
-        staff(Role.case_manager), _load_brief(), [director.member_of("naoko")], "gojuon"
+        staff(Role.case_manager),
+        demo_after_issue.load_example_brief(),
+        [director.member_of("naoko")],
+        "gojuon",
     )
     director.run_as("sakura", lambda walker: walker.visit(f"/campaigns/{campaign.id}/status"))
 

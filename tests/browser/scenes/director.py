@@ -1,6 +1,5 @@
 """Helpers for scenes: open a user's browser, act on a page, and check the resulting page."""
 
-import sqlite3
 from collections.abc import Callable
 from pathlib import Path
 
@@ -27,8 +26,7 @@ class Director:
             scene(browser_walker)
 
     def ids(self, table: str, where: str = "1=1") -> list[str]:
-        with sqlite3.connect(self.site.folder / "rensho.db", timeout=10) as database:
-            return [row[0] for row in database.execute(f"SELECT id FROM {table} WHERE {where} ORDER BY id")]
+        return self.site.query(f"SELECT id FROM {table} WHERE {where} ORDER BY id")
 
     def actor_of(self, who: str) -> Actor:
         """Return an actor with a step-up proof for this visitor, who must be a member's signatory."""

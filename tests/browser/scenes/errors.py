@@ -1,6 +1,5 @@
 """Scenes for error pages: rejected requests, empty form submissions and an unhandled exception."""
 
-import sqlite3
 from collections.abc import Callable
 
 from tests.browser.scenes.director import (
@@ -39,8 +38,7 @@ def show_error_pages(director: Director) -> None:
         set_hidden_field(walker.page, "acting_seat", "0" * 32)
         check_navigation(walker, send(walker.page), "a form of another seat", status=409)
         walker.page.goto(f"{site.url}/campaigns/{campaign}/works/rows/new")
-        with sqlite3.connect(site.folder / "rensho.db", timeout=10) as database:
-            database.execute("DELETE FROM session WHERE person_id = ?", (site.visitors["taku"].person_id,))
+        site.query("DELETE FROM session WHERE person_id = ?", site.visitors["taku"].person_id)
         check_navigation(walker, send(walker.page), "a form after the session has ended", status=401)
 
     director.run_as("anonymous", as_anonymous)

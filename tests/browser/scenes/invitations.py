@@ -2,7 +2,6 @@
 
 import re
 import secrets
-import sqlite3
 import time
 from datetime import UTC, datetime
 
@@ -73,9 +72,8 @@ def show_invitation_states(director: Director) -> None:
     )
     db.run(revoke_invitation, staff(Role.administrator), invitation_id=ids["withdrawn"])
     _mark_bounced(director, ids["bounced"])
-    with sqlite3.connect(director.site.folder / "rensho.db", timeout=10) as database:
-        (past,) = database.execute("SELECT min(sent_at) FROM invitation").fetchone()
-        database.execute("UPDATE invitation SET expires_at = ? WHERE id = ?", (past, ids["late"]))
+    expire = "UPDATE invitation SET expires_at = (SELECT min(sent_at) FROM invitation) WHERE id = ?"
+    director.site.query(expire, ids["late"])
     director.run_as("sakura", lambda walker: _show_follow_up_pages(walker, ids))
     director.run_as(
         "shota", lambda walker: [walker.visit(path) for path in ("/", f"/invitations/{ids['named']}")]
@@ -107,26 +105,20 @@ def _create_invitation(director: Director, name: str) -> str:
 def _reissue_token(director: Director, invitation_id: str) -> str:
     """Give the invitation a new token and return it. The emailed one is not stored."""
     token = secrets.token_urlsafe(32)
-    with sqlite3.connect(director.site.folder / "rensho.db", timeout=10) as database:
-        database.execute(
-            "UPDATE invitation SET token_hash = ? WHERE id = ?", (hash_token(token), invitation_id)
-        )
+    director.site.query("UPDATE invitation SET token_hash = ? WHERE id = ?", hash_token(token), invitation_id)
     return token
 
 
 def _mark_bounced(director: Director, invitation_id: str) -> None:
     """Wait for the worker to deliver the invitation, then mark it as bounced."""
-    is_marked = False
+    bounce = """
+        UPDATE message SET state = 'bounced', last_error = '550 5.1.1 No such user'
+        WHERE state = 'sent' AND key = ? RETURNING id
+    """
     deadline = time.monotonic() + 15
-    while not is_marked:
+    while not director.site.query(bounce, message_key(invitation_id, 1)):
         assert time.monotonic() < deadline, "the worker did not deliver the invitation"
         time.sleep(0.1)
-        with sqlite3.connect(director.site.folder / "rensho.db", timeout=10) as database:
-            cursor = database.execute(
-                "UPDATE message SET state = 'bounced', last_error = '550 5.1.1 No such user' WHERE state = 'sent' AND key = ?",
-                (message_key(invitation_id, 1),),
-            )
-            is_marked = cursor.rowcount == 1
 
 
 def _show_follow_up_pages(walker: Walker, ids: dict[str, str]) -> None:

@@ -1,7 +1,6 @@
 """Scenes for sign-in and account security: passwords, second factors and single sign-on."""
 
 import socket
-import sqlite3
 from datetime import UTC, datetime, timedelta
 
 from sqlalchemy.orm import Session
@@ -77,10 +76,7 @@ def show_second_factors(director: Director) -> None:
         check_navigation(walker, send(walker.page, 1), f"{path} wrong", status=422)
 
     def as_single_factor_session(walker: Walker) -> None:
-        with sqlite3.connect(site.folder / "rensho.db", timeout=10) as database:
-            database.execute(
-                "UPDATE session SET factors = '[]' WHERE person_id = ?", (site.visitors["taku"].person_id,)
-            )
+        site.query("UPDATE session SET factors = '[]' WHERE person_id = ?", site.visitors["taku"].person_id)
         walker.visit("/account/second-factor")
 
     director.run_as("anonymous", as_anonymous)
