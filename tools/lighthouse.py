@@ -16,7 +16,8 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from tests.browser.site import Site, SiteVisitor, site
+from tests.application.demo_site import Persona
+from tests.browser.site import Site, site
 from tests.support.programs import chromium, npm_packages
 
 SCRIPT = Path(__file__).parents[1] / "tests" / "browser" / "lighthouse.mjs"
@@ -94,7 +95,7 @@ def run(portal: Site, pages: Sequence[MainPage], attempts: int) -> Iterator[Mapp
             raise RuntimeError(f"Lighthouse failed: {process.stderr.read()}")
 
 
-def _cookie(portal: Site, visitor: SiteVisitor) -> str:
+def _cookie(portal: Site, visitor: Persona) -> str:
     return f"rensho={portal.cookie(visitor, 'en')}" if visitor.person_id else ""
 
 

@@ -1,17 +1,27 @@
 """The application with the demo's data, and the users to request its pages as."""
 
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from hashlib import sha256
+from pathlib import Path
 
 import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
+from portal.app import create_app
+from portal.config.settings import Settings
 from portal.db import Base
 from portal.notifications import mailer
+from portal.rehearsal.demo import create_demo_data
+from tests.application.demo_after_issue import finish_demo_campaign
 from tests.support.crawl import CrawlResult
 from tests.support.html_checks import ValidatingClient
+from tests.support.installations import SECRET
 from tests.support.sessions import client_for
+
+STATES = ("in the vote", "after the letter")
 
 
 @dataclass(frozen=True)
@@ -33,6 +43,30 @@ class Persona:
     person_id: str | None = None
     seat_id: str | None = None
     member_id: str | None = None
+
+
+def install(state: str, folder: Path, **settings: str) -> Installation:
+    """Create the demo in one of `STATES`, or an ``empty`` portal, and make its database the current one."""
+    url, is_demo = f"sqlite:///{folder / 'rensho.db'}", state in STATES
+    app = create_app(Settings(data_dir=folder, database_url=url, secret_key=SECRET, demo=is_demo, **settings))
+    db.run_migrations(db.get_database())
+    if is_demo:
+        create_demo_data(datetime.now(UTC), app.extensions["rensho-installation"])
+    if state == "after the letter":
+        # Sealing needs its own event loop; Playwright's may run in this thread.
+        with ThreadPoolExecutor(1) as executor:
+            executor.submit(finish_demo_campaign, app).result()
+    return Installation(app, db.get_database(), mailer.get_mailer())
+
+
+def list_users(database: db.Database) -> list[Persona]:
+    """Return a persona for each active seat, named by its user's email address. Staff come first."""
+    query = """
+        SELECT email, person_id, seat.id, member_id FROM seat JOIN person ON person.id = person_id
+        WHERE ended_at IS NULL ORDER BY member_id IS NOT NULL, seat.id
+    """
+    with database.read.connect() as connection:
+        return [Persona(*row) for row in connection.execute(sa.text(query))]
 
 
 def sign_in(app: Flask, persona: Persona) -> ValidatingClient:

@@ -10,8 +10,9 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser
 
+from tests.application.demo_site import STATES
 from tests.browser.scenes import play_scenes
-from tests.browser.site import STATES, site
+from tests.browser.site import site
 from tests.browser.walk import CheckedStructures, WalkResult, walk
 from tests.support.servers import launch_browser
 

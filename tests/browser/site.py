@@ -2,9 +2,8 @@
 
 import sqlite3
 from collections.abc import Iterator, Mapping
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -13,31 +12,17 @@ from flask import Flask
 from playwright.sync_api import Browser, BrowserContext
 
 from portal import db
-from portal.app import create_app
 from portal.audit import attestation
-from portal.config.settings import Settings
 from portal.core.actor import system_actor
 from portal.notifications import mailer
-from portal.rehearsal import demo
-from tests.application.demo_after_issue import finish_demo_campaign
+from tests.application.demo_site import STATES, Persona, install, list_users
 from tests.audit.witness import FakeWitness
+from tests.support.installations import SECRET
 from tests.support.servers import free_port, running_portal
 from tests.support.sessions import encode_cookie, start_test_session
 
-STATES = ("in the vote", "after the letter")
-SECRET = "s" * 40
 MEMBERS = ("naoko@takahashi-eizo.example", "shota@ginga-doga.example", "taku@hoshizora.example")
 """Users of a member that has signed off, one that has not, and one that has not submitted works either."""
-
-
-@dataclass(frozen=True)
-class SiteVisitor:
-    """A visitor of the portal: anonymous, or a user with a seat."""
-
-    name: str
-    person_id: str | None = None
-    seat_id: str | None = None
-    is_member: bool = False
 
 
 @dataclass(frozen=True)
@@ -49,12 +34,10 @@ class Site:
     folder: Path
     app: Flask
     database: db.Database
-    visitors: Mapping[str, SiteVisitor]
+    visitors: Mapping[str, Persona]
     pid: int
 
-    def context(
-        self, browser: Browser, visitor: SiteVisitor, language: str, **more: object
-    ) -> BrowserContext:
+    def context(self, browser: Browser, visitor: Persona, language: str, **more: object) -> BrowserContext:
         """Return a browser context signed in as *visitor*, in *language*."""
         context = browser.new_context(
             locale=language, viewport={"width": 1280, "height": 900}, reduced_motion="reduce", **more
@@ -66,7 +49,7 @@ class Site:
             )
         return context
 
-    def cookie(self, visitor: SiteVisitor, language: str) -> str:
+    def cookie(self, visitor: Persona, language: str) -> str:
         """Open a session for *visitor* in *language* and return the value of its cookie."""
         db.set_database(self.database)  # Another site may have been opened and closed since.
         self.query("UPDATE person SET language = ? WHERE id = ?", language, visitor.person_id)
@@ -101,29 +84,15 @@ def site(state: str, folder: Path) -> Iterator[Site]:
     port = free_port()
     origin = f"localhost:{port}/log"
     is_demo = state in STATES
-    settings = Settings(
-        data_dir=folder,
-        database_url=f"sqlite:///{folder / 'rensho.db'}",
-        secret_key=SECRET,
-        demo=is_demo,
-        base_url=f"http://localhost:{port}",
-        log_origin=origin,
-    )
-    app = create_app(settings)
-    database = db.get_database()
-    db.run_migrations(database)
-    if is_demo:
-        demo.create_demo_data(datetime.now(UTC), app.extensions["rensho-installation"])
+    installation = install(state, folder, base_url=f"http://localhost:{port}", log_origin=origin)
+    app, database = installation.app, installation.database
     if state == "after the letter":
-        # Sealing needs its own event loop; Playwright's may run in this thread.
-        with ThreadPoolExecutor(1) as executor:
-            executor.submit(finish_demo_campaign, app).result()
         _attest_log(app)
     database.dispose()
     environment = {"RENSHO_SECRET_KEY": SECRET, "RENSHO_LOG_ORIGIN": origin}
     try:
         with running_portal(folder, demo=is_demo, port=port, fast=True, **environment) as running:
-            visitors = _visitors(folder) if is_demo else {}
+            visitors = _visitors(database) if is_demo else {}
             yield Site(state, running.url, folder, app, database, visitors, running.pid)
     finally:
         db.set_database(None)
@@ -138,19 +107,12 @@ def _attest_log(app: Flask) -> None:
         )
 
 
-_SEATS = """
-SELECT seat.id, seat.person_id, person.email, seat.member_id FROM seat JOIN person ON person.id = seat.person_id
-WHERE seat.ended_at IS NULL ORDER BY seat.id
-"""
-
-
-def _visitors(folder: Path) -> dict[str, SiteVisitor]:
+def _visitors(database: db.Database) -> dict[str, Persona]:
     """Return the visitors by name: anonymous, all staff users and the users in `MEMBERS`."""
-    visitors = {"anonymous": SiteVisitor("anonymous")}
-    with sqlite3.connect(folder / "rensho.db", timeout=10) as database:
-        for seat_id, person_id, email, member_id in database.execute(_SEATS):
-            if member_id is None or email in MEMBERS:
-                name = email.split("@")[0]
-                visitors[name] = SiteVisitor(name, person_id, seat_id, member_id is not None)
+    visitors = {"anonymous": Persona("anonymous")}
+    for user in list_users(database):
+        if user.member_id is None or user.name in MEMBERS:
+            name = user.name.partition("@")[0]
+            visitors[name] = replace(user, name=name)
     assert len(visitors) >= 6, f"the demo has fewer users than expected: {sorted(visitors)}"
     return visitors

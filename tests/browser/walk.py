@@ -20,9 +20,10 @@ from flask import Flask
 from playwright.sync_api import Browser, CDPSession, Page, Request, Response
 from werkzeug.exceptions import HTTPException
 
+from tests.application.demo_site import Persona
 from tests.browser import pages
 from tests.browser.pages import Violation
-from tests.browser.site import Site, SiteVisitor
+from tests.browser.site import Site
 from tests.support.crawl import MAX_SIMILAR_PAGES, SimilarUrlFilter, list_parameterless_urls
 from tests.support.programs import has_npm_packages
 from tests.support.tiers import SOAK
@@ -253,7 +254,7 @@ class Walker:
 
     site: Site
     seen: WalkResult
-    visitor: SiteVisitor
+    visitor: Persona
     language: str
     page: Page
     listener: Listener
@@ -289,7 +290,7 @@ class Walker:
             result.violations += self._dialogs(where)
         result.violations += pages.check_overflow(page, where, _SIZES)
         if (
-            self.visitor.is_member
+            self.visitor.member_id
             and self.language == "en"
             and has_new_structure(result.keyboard_checked, endpoint, parse_structure(page.content()))
         ):
@@ -358,7 +359,7 @@ class Walker:
 
 @contextmanager
 def open_walker(
-    browser: Browser, site: Site, seen: WalkResult, visitor: SiteVisitor, language: str
+    browser: Browser, site: Site, seen: WalkResult, visitor: Persona, language: str
 ) -> Iterator[Walker]:
     """Yield a `Walker` whose browser cache is disabled, so that every load is a first visit."""
     context = site.context(browser, visitor, language)

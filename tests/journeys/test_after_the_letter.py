@@ -22,8 +22,9 @@ from portal.members.seats.service import list_active_seats
 from portal.rehearsal.scenario import PASSWORD
 from portal.signoffs.tally import current_signoffs
 from tests.application.demo_after_issue import _approve, _signatories, _staff, approve_and_countersign
+from tests.application.demo_site import Persona
 from tests.browser import pages
-from tests.browser.site import Site, SiteVisitor, site
+from tests.browser.site import Site, site
 from tests.journeys.people import Person
 from tests.support.audit.wishes import Wishes
 from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
@@ -65,13 +66,13 @@ class Coalition:
         self.wishes.choose(seat.member_names["en"], "public")
         _approve(actor, round_id)
 
-    def _open_browser(self, visitor: SiteVisitor) -> Person:
+    def _open_browser(self, visitor: Persona) -> Person:
         page = self.portal.context(self.browser, visitor, "en").new_page()
         return Person(page, self.portal.url, password=PASSWORD)
 
     def signatory(self, actor: Actor) -> Person:
         seat = db.read(lambda s, _a: list_active_seats(s, actor.member_id, Role.signatory), actor)[0]
-        person = self._open_browser(SiteVisitor("member", seat.person_id, seat.id))
+        person = self._open_browser(Persona("member", seat.person_id, seat.id))
         person.name = seat.member_names["en"]
         return person
 

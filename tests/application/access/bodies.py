@@ -12,7 +12,6 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from portal import db
-from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.core.ids import new_id
 from portal.core.permissions import Role
@@ -45,6 +44,7 @@ from portal.works.lists.service import get_works_list
 from portal.works.lists.uploads import get_upload_preview
 from portal.works.submissions.latest import get_latest_submission
 from tests.application.access.world import PASSWORD, World
+from tests.support.actors import system_now
 from tests.support.images import make_image
 
 Body = Mapping[str, Any]
@@ -56,9 +56,7 @@ _MEMBERS = (
 
 
 def _read(query: Callable[..., Any], **kwargs: Any) -> Any:
-    return db.read(
-        lambda session, actor: query(session, actor, **kwargs), system_actor(datetime.now().astimezone())
-    )
+    return db.read(query, system_now(), **kwargs)
 
 
 def _now() -> str:
@@ -115,10 +113,7 @@ def _extend(world: World) -> Body:
 
 def _sign(world: World, name: str = "round_id") -> Body:
     round_, own = _round(world, name), world.things["own"]
-    submission = db.read(
-        lambda session, _actor: get_latest_submission(session, own["campaign_id"], own["member_id"]),
-        system_actor(datetime.now().astimezone()),
-    )
+    submission = db.fetch(get_latest_submission, own["campaign_id"], own["member_id"])
     digests = {
         "revision": round_.revision_digest, "submission": submission.digest if submission else "",
         "consents": round_.consent_digest, "frame": round_.frame_digest,
@@ -157,10 +152,7 @@ def _confirm_name(world: World) -> Body:
 
 
 def _lift_reservation(world: World) -> Body:
-    current = db.read(
-        lambda session, actor: current_signoffs(session, world.things["own"]["round_id"], actor.at),
-        system_actor(datetime.now().astimezone()),
-    )
+    current = db.fetch(current_signoffs, world.things["own"]["round_id"], datetime.now(UTC))
     reserved = next(
         signoff
         for signoff in current.values()

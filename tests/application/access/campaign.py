@@ -61,6 +61,7 @@ from portal.works.lists.service import delete_row, get_works_list
 from portal.works.lists.uploads import confirm_upload, save_upload
 from tests.support.actors import refresh_actor
 from tests.support.arguments import make_offline_entry, make_submitted
+from tests.support.audit.inventory import list_rows
 from tests.support.correspondence.rows import share_file
 from tests.support.drafting.discussion import store_read_confirmation
 from tests.support.factories import add_user
@@ -178,10 +179,7 @@ def _upload(actor: Actor, campaign_id: str, data: bytes, **options: bool) -> str
 
 def _first(table: str, **where: Any) -> str:
     """Return the lowest ID among the matching rows of *table*."""
-    columns = db.Base.metadata.tables[table].c
-    with db.get_database().readers() as session:
-        query = sa.select(columns.id).where(*(columns[key] == value for key, value in where.items()))
-        return str(session.scalars(query.order_by(columns.id)).first())
+    return list_rows(table, 1, **where)[0].id
 
 
 def _publish(staff: Actor, campaign_id: str, brief: briefs.Brief) -> drafting.RevisionView:
@@ -317,9 +315,7 @@ def request_signature(staff: Actor, round_id: str, member_id: str) -> str:
 
 
 def _read_emailed_token(email: str) -> str:
-    message = db.Base.metadata.tables["message"].c
-    with db.get_database().readers() as session:
-        secret = session.scalar(sa.select(message.secret).where(message.recipient == email))
+    secret = list_rows("message", recipient=email)[0].secret
     return str(mailer.get_mailer().decrypt(secret)["path"].rpartition("/")[2])
 
 

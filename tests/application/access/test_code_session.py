@@ -12,7 +12,8 @@ from portal.core.assurance import Assurance
 from portal.signoffs.requests.scope import ALLOWED_ENDPOINTS, LINK_ENDPOINT_PREFIX
 from tests.application.access import walk
 from tests.application.access.bodies import BODIES, body_for
-from tests.application.access.world import Persona, World, world
+from tests.application.access.world import World, world
+from tests.application.demo_site import Persona
 from tests.support.sessions import encode_cookie
 from tests.support.signoffs.requests import start_code_session
 

@@ -35,7 +35,9 @@ from portal.rehearsal import inputs, scenario
 from portal.signoffs.rounds.queries import get_round_row
 from tests.application.access import campaign
 from tests.application.demo_after_issue import load_example_brief
+from tests.application.demo_site import Persona
 from tests.support.actors import refresh_actor
+from tests.support.audit.inventory import list_rows
 from tests.support.factories import configure
 from tests.support.rows import insert
 from tests.support.sessions import bypass_step_up, encode_cookie, start_test_session
@@ -48,15 +50,6 @@ PERSONAS = ("anonymous", "no seat", "ended seat", "disabled", *MEMBER_PERSONAS, 
 PASSWORD = scenario.PASSWORD
 UNKNOWN_ID = "0" * 32
 PERSONAL = ("session_id", "errand_id", "done_errand_id", "passkey_id", "link_id")
-
-
-@dataclass(frozen=True)
-class Persona:
-    """A user in the matrix and the seat they act from, if any."""
-
-    name: str
-    person_id: str | None = None
-    seat_id: str | None = None
 
 
 @dataclass
@@ -213,7 +206,7 @@ def _populate(test_world: World, assurance: Assurance) -> None:
     for ownership in ("own", "other", "elsewhere"):
         things = test_world.things[ownership]
         things["provider_id"] = _provider(things["member_id"], ownership)
-        things["person_id"] = _person_of(things["seat_id"])
+        things["person_id"] = list_rows("seat", id=things["seat_id"])[0].person_id
         things["seatless_person_id"] = _create_seatless_user(system, ownership)
         things["mailed_token"] = "no-such-token"
     test_world.things["own"]["twin_id"] = _company(staff, "twin", 4)  # Is in no campaign.
@@ -326,7 +319,8 @@ def _people(test_world: World, system: Actor, own: str) -> None:
     for name in ("no seat", "ended seat", "disabled", *MEMBER_PERSONAS, "colleague"):
         roles = [Role(name)] if name in MEMBER_PERSONAS else [Role.viewer]
         seat = _seat(system, own, name, roles)
-        test_world.personas[name] = Persona(name, seat.person_id, None if name == "no seat" else seat.id)
+        place = () if name == "no seat" else (seat.id, own)
+        test_world.personas[name] = Persona(name, seat.person_id, *place)
         if name in {"no seat", "ended seat"}:
             db.run(end_seat, system, seat_id=seat.id)
     for name in STAFF_PERSONAS:
@@ -349,7 +343,7 @@ def _add_personal_objects(test_world: World) -> None:
                 "session_id": _session(persona).session_id,
                 "passkey_id": _passkey(persona.person_id),
                 "link_id": _link(test_world.things["own"]["provider_id"], persona.person_id),
-                **campaign.create_tasks(test_world.app, persona.person_id, _member_of(persona.seat_id)),
+                **campaign.create_tasks(test_world.app, persona.person_id, persona.member_id),
             }
     unknown_ids = dict.fromkeys(PERSONAL, UNKNOWN_ID)
     for ids in test_world.things.values():
@@ -389,15 +383,3 @@ def _link(provider_id: str, person_id: str) -> str:
 def _passkey(person_id: str) -> str:
     with db.transaction() as session:
         return str(insert(session, "passkey", person_id=person_id, name="Mine", revoked_at=None)["id"])
-
-
-def _person_of(seat_id: str) -> str:
-    seat = db.Base.metadata.tables["seat"]
-    with db.get_database().readers() as session:
-        return str(session.scalar(sa.select(seat.c.person_id).where(seat.c.id == seat_id)))
-
-
-def _member_of(seat_id: str | None) -> str | None:
-    seat = db.Base.metadata.tables["seat"]
-    with db.get_database().readers() as session:
-        return session.scalar(sa.select(seat.c.member_id).where(seat.c.id == seat_id))

@@ -6,8 +6,9 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.members.setup.first_run import create_setup_link
 from portal.notifications import mailer
+from tests.application.demo_site import Persona
 from tests.browser.scenes.director import Director, check_navigation, send
-from tests.browser.site import SiteVisitor, site
+from tests.browser.site import site
 from tests.browser.walk import open_walker
 
 
@@ -18,7 +19,7 @@ def show_setup(director: Director) -> None:
     with (
         site("empty", folder) as portal,
         open_walker(
-            director.browser, portal, director.seen, SiteVisitor("anonymous"), director.language
+            director.browser, portal, director.seen, Persona("anonymous"), director.language
         ) as walker,
     ):
         token = db.run(create_setup_link, system_actor(datetime.now(UTC)))
