@@ -16,7 +16,6 @@ from portal.core.permissions import Role
 from portal.identity.people.service import create_person
 from portal.identity.sso.linked_accounts import unlink_account
 from portal.identity.sso.providers import build_sso_config, disable_provider
-from tests.support.client import submit
 from tests.support.factories import PASSWORD
 from tests.support.rows import insert
 from tests.support.sessions import AccountBrowser
@@ -243,8 +242,7 @@ def test_user_links_and_unlinks_company_account_with_step_up(sso_portal) -> None
     assert "Link account" in browser.get(page)
     link = f"/account/company/{sso_portal.provider}/link"
     browser.post(link, 401, page=page)
-    # Only the soak validates this page: its error summary links to "#password", but the ID has a suffix.
-    assert submit(browser.client, link, on=page, password="wrong").status_code == 422
+    browser.post(link, 422, page=page, password="wrong")
     text = browser.post(link, 200, page=page, password=PASSWORD)
     auth_url = unescape(re.search(r'href="(http://127[^"]+)"', text)[1])
     sso_portal.server.faults = with_claims(sub="u-5")
