@@ -7,6 +7,7 @@ right-to-left names. Nothing else is normalised.
 import re
 import sys
 from contextlib import contextmanager
+from functools import cache
 
 import pytest
 import sqlalchemy as sa
@@ -56,13 +57,17 @@ def _record_io_event(event, arguments):
         _touched.append(f"{event} {arguments[0]!r}")
 
 
-sys.addaudithook(_record_io_event)
+@cache
+def _install_hook():
+    """Do this only when needed: an audit hook cannot be removed, and slows every later test."""
+    sys.addaudithook(_record_io_event)
 
 
 @contextmanager
 def assert_no_io():
     """Fail if the block opens a file, lists a folder, starts a program or uses the network."""
     global _touched
+    _install_hook()
     _touched = []
     try:
         yield
