@@ -9,16 +9,13 @@ from portal.notifications import mailer
 from portal.wiring.callbacks import install_preflight
 from tests.api import scenario
 from tests.support import db_snapshots
-from tests.support.html_checks import ValidatingClient
-from tests.support.sessions import bypass_step_up
+from tests.support.app import prepare_for_tests
 
 
 @pytest.fixture(scope="session")
 def shared_app(tmp_path_factory):
     folder, old_mailer = tmp_path_factory.mktemp("api"), mailer._mailer
-    app = scenario.create_api_app(folder)
-    app.testing, app.test_client_class = True, ValidatingClient
-    bypass_step_up(app)
+    app = prepare_for_tests(scenario.create_api_app(folder))
     shutil.copytree(folder / "keys", folder / "keys-initial")  # The log key stores what it has signed.
     state = app, folder, db.get_database(), mailer.get_mailer()
     mailer.configure_mailer(old_mailer)

@@ -12,19 +12,17 @@ from portal import db
 from portal.api.auth import tokens
 from portal.api.rest.operations import API_PREFIX, Operation
 from portal.api.rest.scopes import Scope
-from portal.app import create_app
-from portal.config.settings import Settings
 from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.drafting.composition import brief as briefs
 from portal.drafting.wizard import examples
-from portal.members.seats.service import add_seat
 from portal.rehearsal import demo, scenario
 from portal.signoffs.rounds.opening import open_round
 from tests.application import demo_after_issue
+from tests.application.demo_after_issue import load_example_brief
 from tests.support.actors import system_now
-from tests.support.factories import make_account
+from tests.support.app import create_migrated_app
+from tests.support.factories import add_seated_user
 from tests.support.loopback import QuietHandler, serving
 from tests.support.rows import query_column
 
@@ -42,15 +40,11 @@ def brief() -> str:
 
 def create_api_app(folder: Path, url: str = "") -> Flask:
     """Create the application with its data, on SQLite or the empty database at *url*, now current."""
-    url = url or f"sqlite:///{folder / 'rensho.db'}"
-    app = create_app(Settings(data_dir=folder, database_url=url, secret_key="s" * 40, demo=True))
-    db.run_migrations(db.get_database())
+    app = create_migrated_app(folder, url, demo=True)
     campaign_id = demo.create_demo_data(system_now().at, app.extensions["rensho-installation"])
     demo_after_issue.finish_demo_campaign(app)
     actor = demo_after_issue._staff(Role.case_manager)
-    revision = scenario.publish_draft(
-        actor, campaign_id, briefs.brief_from_toml(brief().encode(), "brief"), "Once more."
-    )
+    revision = scenario.publish_draft(actor, campaign_id, load_example_brief(), "Once more.")
     db.run(open_round, actor, letter_id=revision.letter_id, rule="1", deadline=actor.at + timedelta(days=3))
     return app
 
@@ -72,9 +66,8 @@ def operation_path(operation: Operation) -> str:
 
 def create_user(*roles: Role) -> Actor:
     """Create another staff user, by default a case manager, and return their actor."""
-    person = make_account(f"{new_id()}@alliance.example", "霧島 光", None)
-    seat = db.run(
-        add_seat, system_now(), person_id=person.id, member_id=None, roles=roles or [Role.case_manager]
+    seat = add_seated_user(
+        system_now(), None, roles or [Role.case_manager], f"{new_id()}@alliance.example", "霧島 光"
     )
     return scenario.actor_for_seat(seat, datetime.now(UTC))
 

@@ -10,10 +10,8 @@ from flask import Flask
 from portal import db
 from portal.notifications import mailer
 from tests.application.demo_site import Installation, Persona, hash_tables, install, list_users, sign_in
-from tests.support.app import create_test_app
+from tests.support.app import create_test_app, prepare_for_tests
 from tests.support.crawl import CrawlResult, crawl, list_parameterless_urls
-from tests.support.html_checks import ValidatingClient
-from tests.support.sessions import bypass_step_up
 
 
 @pytest.fixture(scope="session")
@@ -36,10 +34,7 @@ def demo(
     """Return the demo as ``make run`` creates it, or after its letter has been issued and answered."""
     if request.param not in installations:
         installations[request.param] = install(request.param, tmp_path_factory.mktemp("installation"))
-        app = installations[request.param].app
-        app.testing = True  # Raise unexpected errors instead of rendering an error page.
-        app.test_client_class = ValidatingClient
-        bypass_step_up(app)
+        prepare_for_tests(installations[request.param].app)
         mailer.configure_mailer(None)  # The `app` fixture configures it for each test.
     return installations[request.param]
 

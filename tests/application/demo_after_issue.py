@@ -1,9 +1,9 @@
 """Run the demo campaign to its end: approved, countersigned, issued, published, delivered and answered."""
 
 from collections.abc import Iterator
+from contextlib import suppress
 from datetime import UTC, datetime
 
-import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
@@ -22,12 +22,13 @@ from portal.drafting.wizard import examples
 from portal.evidence import offers
 from portal.letters import service as letters
 from portal.letters import supplements
+from portal.lib.storage.store import FileStore
 from portal.members.seats.service import list_active_seats
 from portal.rehearsal import scenario
-from portal.signoffs.countersigning.service import countersign_letter
-from portal.signoffs.rounds.closing import close_round
+from portal.signoffs.service import get_round_unchecked
 from portal.signoffs.tally import get_verdict
-from tests.support.issuing import issue_letter
+from tests.support.issuing import close_and_countersign, issue_letter
+from tests.support.rows import query_column
 
 
 def load_example_brief() -> Brief:
@@ -49,26 +50,20 @@ def finish_demo_campaign(app: Flask) -> None:
 
 def approve_and_countersign() -> tuple[str, list[Actor]]:
     """Approve until the quorum is met, then countersign. Return the letter's ID and all signatories."""
-    with db.get_database().read.connect() as connection:
-        round_id, letter_id = connection.execute(
-            sa.text("SELECT id, letter_id FROM round WHERE state = 'open'")
-        ).one()
+    (round_id,) = query_column("SELECT id FROM round WHERE state = 'open'")
     signers = list(_signatories())
     for actor in signers:
-        if not db.read(lambda session, actor: get_verdict(session, round_id, actor.at), actor).reached:
-            _approve(actor, round_id)
-    staff, officer = _staff(Role.case_manager), _staff(Role.officer)
-    round_ = db.run(close_round, staff, round_id=round_id)
-    digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-    db.run(countersign_letter, officer, round_id=round_id, **digests)
-    return letter_id, signers
+        if not db.fetch(get_verdict, round_id, actor.at).reached:
+            with suppress(PortalError):  # Not on the roll, or has not submitted its works.
+                scenario.approve_round(actor, round_id)
+    round_ = db.fetch(get_round_unchecked, round_id)
+    close_and_countersign(round_, _staff(Role.case_manager), _staff(Role.officer))
+    return round_.letter_id, signers
 
 
 def _signatories() -> Iterator[Actor]:
     """Yield an actor for each member's signatory."""
-    with db.get_database().read.connect() as connection:
-        ids = connection.scalars(sa.text("SELECT id FROM member ORDER BY id")).all()
-    for member_id in ids:
+    for member_id in query_column("SELECT id FROM member ORDER BY id"):
         seats = db.fetch(list_active_seats, member_id, Role.signatory)
         yield from (scenario.actor_for_seat(seat, datetime.now(UTC)) for seat in seats[:1])
 
@@ -77,13 +72,6 @@ def _staff(role: Role) -> Actor:
     """Return an actor for the staff user with *role* who has the fewest other roles."""
     seats = db.fetch(list_active_seats, None, role)
     return scenario.actor_for_seat(min(seats, key=lambda seat: len(seat.roles)), datetime.now(UTC))
-
-
-def _approve(actor: Actor, round_id: str) -> None:
-    try:
-        scenario.approve_round(actor, round_id)
-    except PortalError:  # Not on the roll, or has not submitted its works.
-        return
 
 
 def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
@@ -136,28 +124,27 @@ def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
     campaign_id = db.read(letters.get_issue, staff, issue_id).campaign_id
     minutes = Attachment("minutes.pdf", files.put(b"minutes"))
     db.run(add_note, staff, campaign_id=campaign_id, at=staff.at, text="In part.", file=minutes)
-    db.run(
-        offers.offer_evidence,
-        member,
-        campaign_id=campaign_id,
-        work=db.read(offers.list_own_titles, member, campaign_id=campaign_id)[0],
-        captured_at=member.at,
-        data=b"offered clip",
-        file_name="clip.mp4",
-        files=files,
+    offer_clip(
+        member, campaign_id, db.read(offers.list_own_titles, member, campaign_id=campaign_id)[0], files
     )
-    inquiry = db.run(
-        raise_inquiry,
-        member,
-        campaign_id=campaign_id,
-        text="Our hero.",
-        url="https://video.example/1",
-        exhibits=[Attachment("clip.mp4", files.put(b"clip"))],
-    )
-    db.run(forward_inquiry, staff, inquiry_id=inquiry.id)
+    db.run(forward_inquiry, staff, inquiry_id=inquire(member, campaign_id, files, "https://video.example/1"))
     db.run(mandates.set_mandate, member, campaign_id=campaign_id, given=True)
     correction = {
         "en": "Exhibit 2 was captured a day later.",
         "ja": "証拠2の取得日は、正しくはその翌日です。",
     }
     db.run(supplements.add_notice, staff, issue_id=issue_id, kind="correction", text=correction)
+
+
+def offer_clip(member: Actor, campaign_id: str, work: str, files: FileStore) -> str:
+    """Offer a clip of *work* as evidence, and return the offer's ID."""
+    clip = {"captured_at": member.at, "data": b"offered clip", "file_name": "clip.mp4"}
+    return db.run(offers.offer_evidence, member, campaign_id=campaign_id, work=work, files=files, **clip)
+
+
+def inquire(member: Actor, campaign_id: str, files: FileStore, url: str | None = None) -> str:
+    """Raise an inquiry with a clip, and return its ID."""
+    clips = [Attachment("clip.mp4", files.put(b"clip"))]
+    return db.run(
+        raise_inquiry, member, campaign_id=campaign_id, text="Our hero.", url=url, exhibits=clips
+    ).id

@@ -3,22 +3,19 @@
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from hashlib import sha256
 from pathlib import Path
 
 import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
-from portal.app import create_app
-from portal.config.settings import Settings
-from portal.db import Base
 from portal.notifications import mailer
 from portal.rehearsal.demo import create_demo_data
 from tests.application.demo_after_issue import finish_demo_campaign
+from tests.support.app import create_migrated_app
 from tests.support.crawl import CrawlResult
 from tests.support.html_checks import ValidatingClient
-from tests.support.installations import SECRET
+from tests.support.rows import hash_rows
 from tests.support.sessions import client_for
 
 STATES = ("in the vote", "after the letter")
@@ -47,10 +44,8 @@ class Persona:
 
 def install(state: str, folder: Path, **settings: str) -> Installation:
     """Create the demo in one of `STATES`, or an ``empty`` portal, and make its database the current one."""
-    url, is_demo = f"sqlite:///{folder / 'rensho.db'}", state in STATES
-    app = create_app(Settings(data_dir=folder, database_url=url, secret_key=SECRET, demo=is_demo, **settings))
-    db.run_migrations(db.get_database())
-    if is_demo:
+    app = create_migrated_app(folder, demo=state in STATES, **settings)
+    if state in STATES:
         create_demo_data(datetime.now(UTC), app.extensions["rensho-installation"])
     if state == "after the letter":
         # Sealing needs its own event loop; Playwright's may run in this thread.
@@ -74,18 +69,8 @@ def sign_in(app: Flask, persona: Persona) -> ValidatingClient:
     return client_for(app, persona.person_id, persona.seat_id) if persona.person_id else app.test_client()
 
 
-_COLUMNS_CHANGED_BY_GET = {"session": {"last_seen_at"}, "api_token": {"last_used_at"}}
-_TABLES_CHANGED_BY_GET = {"throttle", "letter_editor"}
-
-
 def hash_tables(database: db.Database) -> dict[str, str]:
     """Return a digest of each table's rows, without what a GET may change (invariant 9)."""
-    digests = {}
-    with database.read.connect() as connection:
-        for table in Base.metadata.sorted_tables:
-            if table.name not in _TABLES_CHANGED_BY_GET:
-                exempt = _COLUMNS_CHANGED_BY_GET.get(table.name, ())
-                columns = [column for column in table.columns if column.name not in exempt]
-                rows = sorted(repr(tuple(row)) for row in connection.execute(sa.select(*columns)))
-                digests[table.name] = sha256("\n".join(rows).encode()).hexdigest()
-    return digests
+    return hash_rows(
+        database, {"throttle", "letter_editor"}, {"session.last_seen_at", "api_token.last_used_at"}
+    )

@@ -8,36 +8,26 @@ import sys
 from datetime import UTC, datetime
 from pathlib import Path
 
+from portal import db
+from portal.app import create_app
+from portal.cli.base import get_terminal_language
+from portal.config.settings import Settings
+from portal.core.i18n.dates import DateStyle, format_day
+from portal.core.i18n.messages import LANGUAGES, TRANSLATIONS, msg, msg_plural
+from portal.identity.people.service import get_people
+from portal.notifications import mailer
+from portal.notifications.content.rendering import render_email
 from tests.support.client import read_token
+from tests.support.factories import PASSWORD, make_person
 from tests.support.sessions import client_for
 
 
 def main(folder: Path) -> None:
-    from portal import db
-    from portal.app import create_app
-    from portal.cli.base import get_terminal_language
-    from portal.config.settings import Settings
-    from portal.core.actor import system_actor
-    from portal.core.i18n.dates import DateStyle, format_day
-    from portal.core.i18n.messages import LANGUAGES, TRANSLATIONS, msg, msg_plural
-    from portal.identity.people.service import create_person, get_people
-    from portal.notifications import mailer
-    from portal.notifications.content.rendering import render_email
-
-    app = create_app(
-        Settings(data_dir=folder, database_url=f"sqlite:///{folder / 'rensho.db'}", secret_key="s" * 40)
-    )
-    app.testing = True
+    url = f"sqlite:///{folder / 'rensho.db'}"
+    app = create_app(Settings(data_dir=folder, database_url=url, secret_key="s" * 40))
     db.run_migrations(db.get_database())
-    actor = system_actor(datetime.now(UTC))
-    person = db.run(
-        create_person,
-        actor,
-        email="a@b.example",
-        name="A",
-        language="ar",
-        password="four ginkgo leaves on my desk",
-    )
+    app.testing = True
+    person = make_person("a@b.example", "A", PASSWORD, "ar")
     client = app.test_client()
     pages = {}
     for tag in LANGUAGES:
@@ -62,7 +52,7 @@ def main(folder: Path) -> None:
             "languages": LANGUAGES,
             "terminal": get_terminal_language(),
             "person": person.language,
-            "switched": db.read(lambda s, _a: get_people(s, [person.id])[person.id].language, actor),
+            "switched": db.fetch(get_people, [person.id])[person.id].language,
             "pages": pages,
             "account": account,
             "plurals": {

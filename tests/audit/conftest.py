@@ -3,10 +3,10 @@
 from pathlib import Path
 
 import pytest
-import sqlalchemy as sa
 
 from portal import db
 from tests.audit.tables import TABLES
+from tests.support.databases import create_postgres_template
 
 
 @pytest.fixture(scope="session")
@@ -21,11 +21,4 @@ def sqlite_template(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="session")
 def postgres_template(postgres_cluster: str) -> str:
-    admin = sa.create_engine(postgres_cluster % "postgres", isolation_level="AUTOCOMMIT")
-    with admin.connect() as connection:
-        connection.exec_driver_sql("CREATE DATABASE log_tables")
-    admin.dispose()
-    engine = sa.create_engine(postgres_cluster % "log_tables")
-    db.Base.metadata.create_all(engine, tables=TABLES)
-    engine.dispose()
-    return "log_tables"
+    return create_postgres_template(postgres_cluster, "log_tables", TABLES)

@@ -12,7 +12,7 @@ from portal.audit.witness import Cosigner
 from portal.core.actor import system_actor
 from portal.core.errors import NotFound
 from tests.audit.witness import FakeWitness
-from tests.support.log import write
+from tests.support.log import add
 
 MORNING = datetime(2026, 12, 1, 3, tzinfo=UTC)
 ACTOR = system_actor(MORNING)
@@ -25,7 +25,7 @@ def key(tmp_path):
 
 def grow(key, count):
     """Append *count* entries and sign a checkpoint."""
-    db.run(write, ACTOR, count=count)
+    db.run(add, ACTOR, count=count)
     db.run(log.sign_checkpoint, ACTOR, key=key)
 
 

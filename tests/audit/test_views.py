@@ -17,7 +17,7 @@ from portal.core.actor import system_actor
 from portal.core.errors import NotFound
 from portal.web import responses
 from tests.support.actors import make_actor
-from tests.support.log import write
+from tests.support.log import add
 
 ENTRIES = 600
 
@@ -44,9 +44,9 @@ def key(tmp_path: Path) -> keys.LogKey:
 @pytest.fixture
 def client(database: db.Database, key: keys.LogKey) -> FlaskClient:
     actor = make_actor()
-    db.run(write, actor, count=ENTRIES)
+    db.run(add, actor, count=ENTRIES)
     db.run(log.sign_checkpoint, system_actor(actor.at), key=key)
-    db.run(write, actor, count=3)  # not signed yet
+    db.run(add, actor, count=3)  # not signed yet
     app = Flask("portal")
     app.testing = True
     app.config["SESSION_COOKIE_SECURE"] = False

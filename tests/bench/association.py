@@ -33,16 +33,9 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.works.claims.open_count import refresh_claim_counts
 from tests.bench.query_counter import QueryCounts, commit_unrelated_write, count_queries
 from tests.faults.clients import cookie_for
-from tests.faults.coalition import (
-    SECRET_KEY,
-    Coalition,
-    SeatedUser,
-    acting,
-    build_coalition,
-    close_and_countersign,
-    open_new_portal,
-)
+from tests.faults.coalition import SECRET_KEY, Coalition, SeatedUser, acting, build_coalition, open_new_portal
 from tests.support.arguments import sending_arguments
+from tests.support.issuing import close_and_countersign
 from tests.support.scenarios.office import LETTER
 from tests.support.sessions import client_for
 from tests.works.measure import KANJI

@@ -20,7 +20,8 @@ from portal.rehearsal import scenario
 from portal.sending.drafts import create_letter
 from portal.signoffs.dto import RoundView
 from portal.signoffs.rounds import opening
-from tests.faults.coalition import Coalition, acting, build_coalition, close_and_countersign, open_new_portal
+from tests.faults.coalition import Coalition, acting, build_coalition, open_new_portal
+from tests.support.issuing import close_and_countersign
 
 
 @dataclass(frozen=True)

@@ -3,20 +3,15 @@
 import os
 import time
 
-import sqlalchemy as sa
-
-from portal import db
 from tests.faults.coalition import open_portal
+from tests.support.audit.inventory import list_rows
 from tests.support.sessions import client_for
 
 
 def _main() -> None:
     with open_portal(os.environ) as app:
-        with db.get_database().read.connect() as connection:
-            campaign_id = connection.scalar(sa.text("SELECT campaign_id FROM works_check"))
-            staff = sa.text("SELECT person_id, id FROM seat WHERE member_id IS NULL ORDER BY id LIMIT 1")
-            person_id, seat_id = connection.execute(staff).one()
-        client = client_for(app, person_id, seat_id)
+        campaign_id, staff = list_rows("works_check")[0].campaign_id, list_rows("seat", member_id=None)[0]
+        client = client_for(app, staff.person_id, staff.id)
         path = f"/campaigns/{campaign_id}/works/published-list"
         assert "Entry in the list" in client.get(path).text
         for _ in range(15):

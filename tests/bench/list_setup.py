@@ -9,8 +9,6 @@ import sys
 import time
 from pathlib import Path
 
-import sqlalchemy as sa
-
 from portal import db
 from portal.core.actor import Actor
 from portal.letters.installation import Installation
@@ -22,6 +20,7 @@ from portal.works.submissions.latest import get_latest_submissions
 from portal.works.submissions.review import return_submission
 from portal.works.submissions.service import submit_list
 from tests.faults.coalition import acting, build_coalition, open_portal
+from tests.support.rows import query_column
 
 
 def _main(folder: Path, published: Path | None = None) -> None:
@@ -30,8 +29,7 @@ def _main(folder: Path, published: Path | None = None) -> None:
         db.run_migrations(db.get_database())
         installation = app.extensions["rensho-installation"]
         coalition = build_coalition(app, companies=len(files))
-        with db.get_database().read.connect() as connection:
-            campaign_id = connection.scalar(sa.text("SELECT id FROM campaign"))
+        (campaign_id,) = query_column("SELECT id FROM campaign")
         for member_id, submission in db.fetch(get_latest_submissions, campaign_id).items():
             scope = {"campaign_id": campaign_id, "member_id": member_id, "submission_id": submission.id}
             db.run(return_submission, acting(coalition.staff), **scope, reason="Send the full list.")

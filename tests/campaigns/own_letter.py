@@ -1,10 +1,10 @@
 """A campaign without works lists, whose letter has one language, no demands and no template."""
 
 from portal import db
-from portal.campaigns import service as campaigns
-from portal.campaigns.participation import answer_invitation, invite_members
+from portal.campaigns.participation import answer_invitation
 from portal.document.document import Block, BlockKind, Document, Section
 from portal.drafting import service as drafting
+from portal.rehearsal.scenario import start_campaign
 
 ADDRESSEE = {
     "names": {"ja": "経済産業省"},
@@ -24,20 +24,9 @@ def start_own_letter(scenario, language, addressee=ADDRESSEE):
     document = Document(
         languages=(language,), prevails=language, subject={language: subject}, sections={language: sections}
     )
-    scenario.campaign_id = db.run(
-        campaigns.create_campaign,
-        scenario.staff,
-        title={"en": "Paper duty"},
-        addressee=addressee,
-        summary={},
-        collects_works=False,
+    scenario.campaign_id = start_campaign(
+        scenario.staff, {"en": "Paper duty"}, addressee, scenario.member_ids, "gojuon", collects_works=False
     ).id
-    db.run(
-        invite_members,
-        scenario.staff,
-        campaign_id=scenario.campaign_id,
-        member_ids=scenario.member_ids,
-    )
     for member_id, actor in scenario.signatories.items():
         db.run(answer_invitation, actor, campaign_id=scenario.campaign_id, member_id=member_id, join=True)
     scenario.letter_id = db.run(

@@ -13,7 +13,7 @@ from tests.letters.authorities import FakeAuthorities
 from tests.support.actors import make_actor
 from tests.support.app import create_test_app
 from tests.support.databases import use_sqlite_copy
-from tests.support.log import write
+from tests.support.log import add
 
 
 @pytest.fixture
@@ -27,7 +27,7 @@ def attested(tmp_path, sqlite_template, monkeypatch):
         attesters = {"witnesses": ((witness.vkey, witness.url),), "anchor_urls": (authorities.url + "tsa",)}
         with use_sqlite_copy(sqlite_template, tmp_path):
             app = create_test_app(tmp_path, **attesters)
-            db.run(write, make_actor(), count=3)
+            db.run(add, make_actor(), count=3)
             yield app, witness
 
 

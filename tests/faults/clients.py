@@ -15,6 +15,7 @@ from werkzeug.test import encode_multipart
 
 from tests.faults.coalition import SeatedUser
 from tests.support.client import hidden_fields, read_token
+from tests.support.scenarios.voting_site import SIGN
 from tests.support.sessions import encode_cookie, start_test_session
 
 
@@ -117,9 +118,6 @@ class SocketClient:
         return PortalResponse(response.status, urlsplit(response.getheader("Location") or "").path, text)
 
 
-APPROVE = {"decision": "approve", "text": "y", "mandate": "y", "naming": "public", "listing": "public"}
-
-
 @dataclass
 class Signatory:
     """A signatory who signs off repeatedly, with a new idempotency key each time."""
@@ -138,7 +136,7 @@ class Signatory:
         path = f"/rounds/{self.vote}/sign"
         if not self.fields:
             self.fields = hidden_fields(require_page(self.browser.get(path)))
-        values, old_cookie = {**self.fields, **APPROVE, "key": key}, self.browser.cookie
+        values, old_cookie = {**self.fields, **SIGN, "key": key}, self.browser.cookie
         self.was_told_to_wait = False
         response = self.browser.post(path, values | ({"code": code} if code else {}))
         self.was_told_to_wait = response.status == 503

@@ -15,22 +15,22 @@ from portal.config.environment import from_environment
 from portal.core.actor import Actor, system_actor
 from portal.core.assurance import Assurance
 from portal.core.permissions import Role
-from portal.drafting.composition.brief import Brief, brief_from_toml
-from portal.drafting.wizard import examples
+from portal.drafting.composition.brief import Brief
 from portal.identity.mfa.demo_authenticator import enrol_demo_authenticator
-from portal.identity.people.service import create_person
 from portal.letters.installation import Installation
 from portal.members.dto import SeatView
 from portal.members.registry.service import create_member, update_association_settings
 from portal.members.registry.validation import MemberRow
-from portal.members.seats.service import add_seat, load_seat
+from portal.members.seats.service import load_seat
 from portal.notifications import mailer
 from portal.rehearsal import scenario
 from portal.rehearsal.inputs import load_example_association
-from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.dto import RoundView
-from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.opening import open_round
+from tests.application.demo_after_issue import load_example_brief
+from tests.support.databases import use_database
+from tests.support.factories import add_seated_user
+from tests.support.issuing import close_and_countersign
 
 SECRET_KEY = "x" * 40
 WORKS = "作品名,英題,種別,発表年,地域\n夜間飛行{0},Night Flight {0},アニメ映画,2019,JP\n"
@@ -65,13 +65,11 @@ class Coalition:
 def open_portal(environment: Mapping[str, str]) -> Iterator[Flask]:
     """Yield the application with these settings, and make its database the current one."""
     app = create_app(from_environment(environment))
-    database = db.get_database()
     try:
-        yield app
+        with use_database(db.get_database()):
+            yield app
     finally:
-        db.set_database(None)
         mailer.configure_mailer(None)
-        database.dispose()
 
 
 @contextmanager
@@ -84,10 +82,7 @@ def open_new_portal(folder: Path | str) -> Iterator[Flask]:
 
 def acting(user: SeatedUser) -> Actor:
     """Return an actor for *user*, with a fresh step-up proof."""
-    now = datetime.now(UTC)
-    return scenario.actor_for_seat(
-        db.read(lambda session, _actor: load_seat(session, user.seat_id), system_actor(now)), now
-    )
+    return scenario.actor_for_seat(db.fetch(load_seat, user.seat_id), datetime.now(UTC))
 
 
 def build_coalition(
@@ -112,7 +107,7 @@ def build_coalition(
     staff = _create_seat(system, None, "staff", roles)
     officer = _create_seat(system, None, "officer", [Role.officer])
     seats = [_create_company(scenario.actor_for_seat(staff, now), number) for number in range(companies)]
-    brief = brief_from_toml(examples.load_example_brief("brief.toml", now.date()).encode(), "brief.toml")
+    brief = load_example_brief()
     letter_ids = []
     for _ in range(letters):
         round_ = _open_round(staff, seats[:3], brief, now, installation, works)
@@ -128,12 +123,6 @@ def build_coalition(
     )
 
 
-def close_and_countersign(round_: RoundView, staff: Actor, officer: Actor) -> None:
-    db.run(close_round, staff, round_id=round_.id)
-    digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-    db.run(countersign_letter, officer, round_id=round_.id, **digests)
-
-
 def use_standard_assurance() -> None:
     """Let companies sign later letters with an emailed code."""
     system = system_actor(datetime.now(UTC))
@@ -141,19 +130,10 @@ def use_standard_assurance() -> None:
 
 
 def _create_seat(actor: Actor, member_id: str | None, name: str, roles: Sequence[Role]) -> SeatView:
-    person = db.run(
-        create_person, actor, email=f"{name}@faults.example", name=f"Person {name}", language="en"
-    )
-    db.run(enrol_demo_authenticator, actor, person_id=person.id)
-    return db.run(
-        add_seat,
-        actor,
-        person_id=person.id,
-        member_id=member_id,
-        roles=roles,
-        title={"en": "Director"},
-        authority="Director",
-    )
+    office = {"title": {"en": "Director"}, "authority": "Director"}
+    seat = add_seated_user(actor, member_id, roles, f"{name}@faults.example", f"Person {name}", **office)
+    db.run(enrol_demo_authenticator, actor, person_id=seat.person_id)
+    return seat
 
 
 def _create_company(staff: Actor, number: int) -> SeatView:

@@ -12,21 +12,21 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-import sqlalchemy as sa
 from flask import Flask
 
 from deploy.loopback import Topology, list_child_pids
 from portal import db
 from portal.campaigns.participation import answer_invitation
 from portal.core.ids import new_id
-from portal.drafting.composition.brief import brief_from_toml
-from portal.drafting.wizard import examples
 from portal.rehearsal import scenario
-from tests.faults.clients import APPROVE, cookie_for
+from tests.application.demo_after_issue import load_example_brief
+from tests.faults.clients import cookie_for
 from tests.faults.coalition import WORKS, Coalition, acting
 from tests.faults.workload import SimulatedUsers, temporary_folder
 from tests.support.client import hidden_fields
 from tests.support.issuing import issue_letter
+from tests.support.rows import query_column
+from tests.support.scenarios.voting_site import SIGN
 from tests.support.sessions import next_code
 
 TITLES = 20_000
@@ -57,9 +57,8 @@ class Meter:
 
     def bytes(self) -> int:
         """Return the size of the database's tables and indexes."""
-        with db.get_database().read.connect() as connection:
-            query = "SELECT sum(pg_total_relation_size(oid)) FROM pg_class WHERE relkind = 'r' AND relnamespace = 'public'::regnamespace"
-            return int(connection.scalar(sa.text(query)) or 0)
+        query = "SELECT sum(pg_total_relation_size(oid)) FROM pg_class WHERE relkind = 'r' AND relnamespace = 'public'::regnamespace"
+        return int(query_column(query)[0] or 0)
 
     def of(self, name: str, times: int, action: Callable[[], object]) -> None:
         """Call *action* repeatedly and print the cost per call."""
@@ -79,7 +78,7 @@ def measure(meter: Meter, app: Flask, coalition: Coalition) -> None:
     base_url = app.extensions["rensho-settings"].base_url
     get = partial(client.get, path, base_url=base_url)
     post = partial(client.post, path, base_url=base_url, headers={"Referer": base_url + path})
-    fields, code = hidden_fields(get().text) | APPROVE, next_code(coalition.signatories[0].email)
+    fields, code = hidden_fields(get().text) | SIGN, next_code(coalition.signatories[0].email)
     assert post(data={**fields, "key": new_id(), "code": code}).status_code == 303
     worker = app.extensions["rensho-worker"]()
     worker.drain()
@@ -89,7 +88,7 @@ def measure(meter: Meter, app: Flask, coalition: Coalition) -> None:
     header, _, row = WORKS.partition("\n")
     rows = "\n".join([header, *(row.strip().format(f" {number}") for number in range(TITLES))])
     member, staff = acting(coalition.signatories[1]), acting(coalition.staff)
-    brief = brief_from_toml(examples.load_example_brief("brief.toml", staff.at.date()).encode(), "brief.toml")
+    brief = load_example_brief()
     campaign_id = scenario.set_up_campaign(staff, brief, [str(member.member_id)], "alphabetical").id
     db.run(answer_invitation, member, campaign_id=campaign_id, member_id=member.member_id, join=True)
     meter.of(

@@ -15,13 +15,13 @@ from pathlib import Path
 from threading import Event, Thread
 from typing import Final, Self
 
-import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
 from portal.core.ids import new_id
 from tests.faults.clients import SocketClient
 from tests.faults.coalition import SECRET_KEY, open_new_portal
+from tests.support.audit.inventory import list_rows
 from tests.support.programs import require_program
 from tests.support.servers import running_portal
 
@@ -66,9 +66,7 @@ class FaultyInstallation:
 
     def titles(self) -> Counter[str]:
         """Count the exhibits by title."""
-        exhibit = db.Base.metadata.tables["exhibit"]
-        with self.database.read.connect() as connection:
-            return Counter(row.title["en"] for row in connection.execute(sa.select(exhibit.c.title)))
+        return Counter(row.title["en"] for row in list_rows("exhibit"))
 
 
 @contextmanager
@@ -94,9 +92,8 @@ def served(installation: FaultyInstallation) -> Iterator[FaultyInstallation]:
 
 def seat_of(person_id: str) -> str:
     """Return the ID of a user's only seat."""
-    seat = db.Base.metadata.tables["seat"].c
-    with db.get_database().readers() as session:
-        return str(session.scalars(sa.select(seat.id).where(seat.person_id == person_id)).one())
+    (seat,) = list_rows("seat", person_id=person_id)
+    return seat.id
 
 
 @dataclass

@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from hashlib import sha256
 
 import sqlalchemy as sa
 from werkzeug.routing import Rule
@@ -20,6 +19,7 @@ from tests.application.access.bodies import body_for
 from tests.application.access.world import MEMBER_PERSONAS, STAFF_PERSONAS, World
 from tests.faults.failure_injection import StatementFailer
 from tests.support import db_snapshots
+from tests.support.rows import hash_rows
 
 NOTHING_CHANGED = ("nothing was changed", "no changes were made", "your changes were not saved")
 RESULT_UNKNOWN = ("check whether your action took effect", "check whether it was processed")
@@ -39,13 +39,7 @@ MAX_STATEMENTS = 2_000
 
 def digests(database: db.Database) -> dict[str, str]:
     """Return a digest of each table's rows, except for `SEPARATELY_COMMITTED`."""
-    by_table = {}
-    with database.read.connect() as connection:
-        for table in db.Base.metadata.sorted_tables:
-            if table.name not in SEPARATELY_COMMITTED:
-                rows = sorted(repr(tuple(row)) for row in connection.execute(sa.select(table)))
-                by_table[table.name] = sha256("\n".join(rows).encode()).hexdigest()
-    return by_table
+    return hash_rows(database, SEPARATELY_COMMITTED)
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,6 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import UTC, datetime, timedelta
 from functools import cached_property
 from hashlib import sha256
 from typing import Any, Final
@@ -18,14 +17,14 @@ from werkzeug.exceptions import HTTPException
 
 from portal import db
 from portal.api.auth import tokens
-from portal.api.rest.scopes import Scope
 from portal.config.settings import ROOT
-from portal.core.actor import system_actor
+from tests.api import scenario as api_scenario
 from tests.application.access import walk
 from tests.application.access.bodies import body_for
 from tests.application.access.world import MEMBER_PERSONAS, STAFF_PERSONAS, UNKNOWN_ID, World
 from tests.fuzz.generator import Fields, GeneratorHints, Upload
 from tests.fuzz.restore import create_restore_point
+from tests.support.actors import system_now
 
 REJECTED: Final = frozenset({"401", "403", "404"})
 """Status codes in the access matrix that mean access is denied."""
@@ -99,24 +98,13 @@ class FuzzContext:
 
     def _tokens(self) -> Sequence[str]:
         """Create API secrets: a valid token, an expired one, an OAuth client's and a revoked one."""
-        now = datetime.now(UTC)
 
         def token(days_ago: int, *, client: bool = False) -> tokens.CreatedToken:
-            actor = replace(
-                system_actor(now - timedelta(days=days_ago)),
-                person_id=self.made.personas["auditor"].person_id,
-            )
-            return db.run(
-                tokens.create_token,
-                actor,
-                name="Fuzz",
-                valid_for=timedelta(days=9),
-                scopes=list(Scope),
-                client=client,
-            )
+            actor = replace(system_now(days=-days_ago), person_id=self.made.personas["auditor"].person_id)
+            return api_scenario.token(actor, name="Fuzz", client=client)
 
         good, revoked = token(0), token(0)
-        db.run(tokens.revoke_token, system_actor(now), token_id=revoked.id)
+        db.run(tokens.revoke_token, system_now(), token_id=revoked.id)
         return [created.secret for created in (good, good, token(10), token(0, client=True), revoked)]
 
     @cached_property

@@ -22,9 +22,9 @@ from portal.web.context import current_actor
 from portal.web.jinja import filters
 from portal.web.parameters import get_upload_name
 from portal.works.fields import cell_parsers
-from tests.faults.clients import APPROVE
 from tests.support.app import create_test_app
 from tests.support.client import get_token, hidden_fields, submit
+from tests.support.scenarios.voting_site import SIGN
 
 pytestmark = pytest.mark.both_databases
 
@@ -140,7 +140,7 @@ def test_non_ascii_import_table_and_signoff_without_form_key_are_rejected(site):
     assert response.status_code == 404
     vote = scenario.open(deadline=scenario.staff.at + timedelta(days=20))
     client, url = site.client(scenario.signatories[scenario.member_ids[0]]), f"/rounds/{vote.id}/sign"
-    fields = hidden_fields(client.get(url).text) | APPROVE
+    fields = hidden_fields(client.get(url).text) | SIGN
     del fields["key"]
     assert client.post(url, data=fields).status_code == 422
 

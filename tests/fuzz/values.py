@@ -6,6 +6,9 @@ import zlib
 from random import Random
 from typing import Final
 
+from tests.support.images import write_png
+from tests.support.workbooks import build_raw_zip
+
 CONTROLS: Final = (
     "\x00",
     "a\x00b",
@@ -206,32 +209,16 @@ _ENTITIES: Final = b'<?xml version="1.0"?><!DOCTYPE a [<!ENTITY b "cc"><!ENTITY 
 
 def _png(width: int, height: int) -> bytes:
     """Return a PNG that declares *width* × *height* pixels but contains almost none."""
-
-    def chunk(name: bytes, data: bytes) -> bytes:
-        return len(data).to_bytes(4, "big") + name + data + zlib.crc32(name + data).to_bytes(4, "big")
-
     size = width.to_bytes(4, "big") + height.to_bytes(4, "big")
-    return (
-        b"\x89PNG\r\n\x1a\n"
-        + chunk(b"IHDR", size + b"\x08\x06\0\0\0")
-        + chunk(b"IDAT", zlib.compress(b"\0" * 99))
-    )
-
-
-def _zip(*parts: tuple[str, bytes]) -> bytes:
-    buffer = io.BytesIO()
-    with zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED) as file:
-        for name, data in parts:
-            file.writestr(name, data)
-    return buffer.getvalue()
+    return write_png({b"IHDR": size + b"\x08\x06\0\0\0", b"IDAT": zlib.compress(b"\0" * 99)})
 
 
 _SMALL_FILES: Final = (
     b"PK\x05\x06" + b"\0" * 18,
-    _zip(("xl/workbook.xml", b"<workbook/>")),
-    _zip(("[Content_Types].xml", b"<Types/>"), ("xl/workbook.xml", b"<workbook><sheets/></workbook>")),
-    _zip(("word/document.xml", _ENTITIES + b"<a>&d;</a>"), ("../../evil", b"x")),
-    _zip(("word/document.xml", b"<w:p>" * 50_000)),
+    build_raw_zip({"xl/workbook.xml": b"<workbook/>"}),
+    build_raw_zip({"[Content_Types].xml": b"<Types/>", "xl/workbook.xml": b"<workbook><sheets/></workbook>"}),
+    build_raw_zip({"word/document.xml": _ENTITIES + b"<a>&d;</a>", "../../evil": b"x"}),
+    build_raw_zip({"word/document.xml": b"<w:p>" * 50_000}),
     b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1" + b"\0" * 512,
     b"%PDF-1.7\n%%EOF\n",
     b"%PDF-1.7\n1 0 obj\n<< /Type /Catalog /Pages 1 0 R >>\nendobj\ntrailer << /Root 1 0 R /Prev 0 >>\nstartxref\n0\n%%EOF\n",

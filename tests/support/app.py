@@ -12,10 +12,11 @@ from flask import Flask
 from portal import db
 from portal.app import create_app
 from portal.config.settings import Settings
-from portal.core.actor import Actor, system_actor
+from portal.core.actor import Actor
 from portal.core.ids import new_id
+from portal.identity.models import Person
 from portal.members.authority_rules import AuthorityKind
-from portal.members.models import AuthorityState
+from portal.members.models import AuthorityState, Seat
 from tests.support.databases import stamp_revision
 from tests.support.html_checks import ValidatingClient
 from tests.support.installations import SECRET, get_shared_keys
@@ -44,6 +45,19 @@ def create_test_app(folder: Path, *, step_up: bool = False, migrated: bool = Fal
     app = create_app_on(
         database, Settings(data_dir=folder, database_url=database.url, secret_key=SECRET, **settings)
     )
+    return prepare_for_tests(app, step_up=step_up)
+
+
+def create_migrated_app(folder: Path, url: str = "", **settings) -> Flask:
+    """Create the application on SQLite in *folder*, or on *url*. Migrate that database and make it current."""
+    url = url or f"sqlite:///{folder / 'rensho.db'}"
+    app = create_app(Settings(data_dir=folder, database_url=url, secret_key=SECRET, **settings))
+    db.run_migrations(db.get_database())
+    return app
+
+
+def prepare_for_tests(app: Flask, *, step_up: bool = False) -> Flask:
+    """Raise unexpected errors instead of rendering them, validate pages, and bypass step-up unless *step_up*."""
     app.testing, app.test_client_class = True, ValidatingClient
     if not step_up:
         bypass_step_up(app)
@@ -58,40 +72,27 @@ def app(request: pytest.FixtureRequest, tmp_path: Path, database: db.Database) -
 
 def client_with_new_seat(app: Flask, actor: Actor) -> ValidatingClient:
     """Create a seat with the roles of *actor* for its existing user, and return a signed-in client."""
-    seat_id = new_id()
     roles = sorted(role.value for role in actor.roles)
-    now = datetime.now(UTC)
-    name_query = sa.text("SELECT name FROM person WHERE id = :id")
-
-    def insert_seat(session, _actor):
-        insert(
-            session,
-            "seat",
-            id=seat_id,
-            person_id=actor.person_id,
-            member_id=actor.member_id,
-            roles=roles,
-            title={},
+    with db.transaction() as session:
+        seat = insert(
+            session, "seat", id=new_id(), person_id=actor.person_id, member_id=actor.member_id, roles=roles
         )
         insert(
             session,
             "authority",
-            seat_id=seat_id,
+            seat_id=seat["id"],
             kind=AuthorityKind.stated,
             state=AuthorityState.verified,
             vouched=True,
             basis="Director",
-            verified_at=now,
-            verified_name=session.scalar(name_query, {"id": actor.person_id}),
+            verified_at=datetime.now(UTC),
+            verified_name=session.get_one(Person, actor.person_id).name,
         )
-
-    db.run(insert_seat, actor)
-    return client_for(app, actor.person_id, seat_id)
+    return client_for(app, actor.person_id, seat["id"])
 
 
 def client_of(app: Flask, actor: Actor) -> ValidatingClient:
     """Return a client signed in as the user of *actor*, in their existing seat."""
-    system = system_actor(datetime.now(UTC))
-    query = sa.text("SELECT id FROM seat WHERE person_id = :person AND ended_at IS NULL")
-    seat_id = db.read(lambda session, _actor: session.scalar(query, {"person": actor.person_id}), system)
+    query = sa.select(Seat.id).filter_by(person_id=actor.person_id, ended_at=None)
+    seat_id = db.fetch(lambda session: session.scalar(query))
     return client_for(app, actor.person_id, seat_id)

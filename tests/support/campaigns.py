@@ -9,7 +9,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import Role
 from tests.support.actors import make_actor
 from tests.support.factories import AT
-from tests.support.rows import insert
+from tests.support.rows import insert_row
 
 FIELDS = {
     "names": {"en": "Port Authority", "ja": "港湾局"},
@@ -44,18 +44,11 @@ class Actors:
 def create_actors() -> Actors:
     member_actors = [make_actor(Role.signatory, Role.manager, member_id=new_id(), at=AT) for _ in range(2)]
     actors = Actors(make_actor(Role.case_manager, at=AT), *member_actors)
-    with db.transaction() as session:
-        for actor in (actors.staff, *member_actors):
-            insert(
-                session,
-                "person",
-                id=actor.person_id,
-                email=f"{actor.person_id}@member.example",
-                language="en",
-            )
-        for actor in member_actors:
-            insert(session, "member", id=actor.member_id, names={"en": "Mizuki", "ja": "水城"})
-            insert(session, "seat", person_id=actor.person_id, member_id=actor.member_id, roles=["manager"])
+    for actor in (actors.staff, *member_actors):
+        insert_row("person", id=actor.person_id, email=f"{actor.person_id}@member.example", language="en")
+    for actor in member_actors:
+        insert_row("member", id=actor.member_id, names={"en": "Mizuki", "ja": "水城"})
+        insert_row("seat", person_id=actor.person_id, member_id=actor.member_id, roles=["manager"])
     return actors
 
 

@@ -70,42 +70,23 @@ def postgres_cluster() -> Iterator[str]:
     if user:
         shutil.chown(folder, user)
     data = folder / "data"
-    options = {"user": user, "cwd": folder} if user else {"cwd": folder}
-    env = {**os.environ, "HOME": str(folder), "LC_ALL": "C.UTF-8"}
-    subprocess.run(
-        [initdb, "-D", data, "-U", "rensho", "-A", "trust", "-E", "UTF8", "--no-sync"],
-        check=True,
-        capture_output=True,
-        env=env,
-        **options,
-    )
+    options = {"user": user, "cwd": folder, "env": {**os.environ, "HOME": str(folder), "LC_ALL": "C.UTF-8"}}
+    command = [initdb, "-D", data, "-U", "rensho", "-A", "trust", "-E", "UTF8", "--no-sync"]
+    subprocess.run(command, check=True, capture_output=True, **options)
+    settings = [f"--{setting}" for setting in DISPOSABLE_SETTINGS]
     with (folder / "log").open("wb") as log:
-        process = subprocess.Popen(
-            [
-                server,
-                "-D",
-                data,
-                "-k",
-                folder,
-                *(part for setting in DISPOSABLE_SETTINGS for part in ("-c", setting)),
-            ],
-            stdout=log,
-            stderr=log,
-            env=env,
-            **options,
-        )
+        command = [server, "-D", data, "-k", folder, *settings]
+        process = subprocess.Popen(command, stdout=log, stderr=log, **options)
     url = f"postgresql://rensho@/%s?host={folder}"
-    engine = sa.create_engine(url % "postgres", isolation_level="AUTOCOMMIT")
     try:
         for _ in range(200):
             try:
-                with engine.connect():
+                with _connect_as_admin(url):
                     break
             except sa.exc.OperationalError:
                 time.sleep(0.05)
         yield url
     finally:
-        engine.dispose()
         process.send_signal(signal.SIGQUIT)  # Immediate shutdown: the data is not needed.
         process.wait(60)
         shutil.rmtree(folder, ignore_errors=True)
@@ -115,14 +96,20 @@ def postgres_cluster() -> Iterator[str]:
 def postgres_template(postgres_cluster: str) -> str:
     """Create a template database with all tables and return its name."""
     load_models()
-    admin = sa.create_engine(postgres_cluster % "postgres", isolation_level="AUTOCOMMIT")
-    with admin.connect() as connection:
-        connection.exec_driver_sql("CREATE DATABASE tables")
-    admin.dispose()
-    engine = sa.create_engine(postgres_cluster % "tables")
-    db.Base.metadata.create_all(engine)
-    engine.dispose()
-    return "tables"
+    return create_postgres_template(postgres_cluster, "tables")
+
+
+def create_postgres_template(cluster: str, name: str, tables: list[sa.Table] | None = None) -> str:
+    with _connect_as_admin(cluster) as connection:
+        connection.exec_driver_sql(f"CREATE DATABASE {name}")
+    db.Base.metadata.create_all(sa.create_engine(cluster % name, poolclass=sa.NullPool), tables)
+    return name
+
+
+def _connect_as_admin(cluster: str) -> sa.Connection:
+    return sa.create_engine(
+        cluster % "postgres", isolation_level="AUTOCOMMIT", poolclass=sa.NullPool
+    ).connect()
 
 
 @pytest.fixture(scope="session")
@@ -144,10 +131,8 @@ def sqlite_template(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.fixture(scope="session")
 def postgres_admin(postgres_cluster: str) -> Iterator[sa.Connection]:
     """Yield a connection for creating and dropping databases."""
-    engine = sa.create_engine(postgres_cluster % "postgres", isolation_level="AUTOCOMMIT")
-    with engine.connect() as connection:
+    with _connect_as_admin(postgres_cluster) as connection:
         yield connection
-    engine.dispose()
 
 
 def empty_postgres(request: pytest.FixtureRequest, name: str) -> str:

@@ -8,6 +8,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.identity.mfa.demo_authenticator import enrol_demo_authenticator
 from portal.identity.people.service import create_person
+from portal.members.dto import SeatView
 from portal.members.models import Association
 from portal.members.registry.service import create_member, set_association
 from portal.members.registry.validation import member_row
@@ -88,3 +89,9 @@ def add_user(
     actor = make_actor(*roles, person_id=person_id, person_name=name, member_id=member_id, at=at)
     db.run(add_seat, system_actor(actor.at), person_id=person_id, member_id=member_id, roles=roles)
     return actor
+
+
+def add_seated_user(actor: Actor, member_id, roles, email: str, name: str, password=None, **seat) -> SeatView:
+    """As *actor*, create a user who reads English. Return their seat at *member_id* or on the staff."""
+    person = db.run(create_person, actor, email=email, name=name, language="en", password=password)
+    return db.run(add_seat, actor, person_id=person.id, member_id=member_id, roles=roles, **seat)

@@ -30,15 +30,14 @@ def png(width: int, height: int, *, mode: str = "P", first: int = 0, **options) 
     return out.getvalue()
 
 
-def make_png_header(width=1, height=1):
-    def chunk(kind, data):
-        body = kind + data
-        return struct.pack(">I", len(data)) + body + struct.pack(">I", zlib.crc32(body))
-
-    header = struct.pack(">IIBBBBB", width, height, 8, 0, 0, 0, 0)
-    return (
-        b"\x89PNG\r\n\x1a\n"
-        + chunk(b"IHDR", header)
-        + chunk(b"IDAT", zlib.compress(b"\0\0"))
-        + chunk(b"IEND", b"")
+def write_png(chunks: dict[bytes, bytes]) -> bytes:
+    """Write these chunks, by type, without a library. They need not make a valid image."""
+    return b"\x89PNG\r\n\x1a\n" + b"".join(
+        struct.pack(">I", len(data)) + kind + data + struct.pack(">I", zlib.crc32(kind + data))
+        for kind, data in chunks.items()
     )
+
+
+def make_png_header(width=1, height=1):
+    header = struct.pack(">IIBBBBB", width, height, 8, 0, 0, 0, 0)
+    return write_png({b"IHDR": header, b"IDAT": zlib.compress(b"\0\0"), b"IEND": b""})

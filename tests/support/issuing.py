@@ -5,6 +5,7 @@ from datetime import timedelta
 import sqlalchemy as sa
 
 from portal import app, db
+from portal.core.actor import Actor
 from portal.evidence import service as evidence
 from portal.letters import service as letters
 from portal.letters.installation import Installation
@@ -12,6 +13,9 @@ from portal.letters.issuance import service as issuance
 from portal.letters.issuance.snapshot import build_reviewed_record
 from portal.letters.models import Edition
 from portal.rehearsal.scenario import SEALING_DELAY, seal_letter
+from portal.signoffs.countersigning.service import countersign_letter
+from portal.signoffs.dto import RoundView
+from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.freezing import preview_issuance
 from tests.support.arguments import countersigning_arguments
 from tests.support.scenario import AT
@@ -69,3 +73,13 @@ def preview_record(staff, round_id, installation):
         return build_reviewed_record(session, actor, frozen, installation)[:2]
 
     return db.read(build, staff)
+
+
+def close_and_countersign(round_: RoundView, staff: Actor, officer: Actor) -> None:
+    db.run(close_round, staff, round_id=round_.id)
+    countersign_round(round_, officer)
+
+
+def countersign_round(round_: RoundView, officer: Actor) -> None:
+    digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
+    db.run(countersign_letter, officer, round_id=round_.id, **digests)

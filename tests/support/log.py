@@ -11,7 +11,7 @@ from portal import db
 from portal.audit import integrity, log
 from portal.audit.keys import load_or_make_signer
 from portal.audit.signed_note import TlogProof
-from portal.core.actor import Actor, system_actor
+from portal.core.actor import system_actor
 
 AT = datetime(2026, 11, 21, 3, 4, 5, 678901, UTC)
 ACTOR = system_actor(AT)
@@ -42,12 +42,6 @@ def forge(database, *statements):
                 connection.exec_driver_sql(f"DROP TRIGGER {name}_no_{verb}{on}")
         for statement in statements:
             connection.execute(sa.text(statement))
-
-
-def write(session, actor: Actor, *, count: int) -> None:
-    """Append *count* log entries."""
-    for number in range(count):
-        log.append(session, actor, "tests:entry:written", f"s{number}", {"number": number})
 
 
 def served(app: Flask, database: db.Database) -> Iterator[tuple[str, bytes]]:

@@ -1,8 +1,9 @@
 """Insert placeholder rows and change stored ones, without the checks of the use cases."""
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from datetime import UTC, date, datetime
 from functools import cache
+from hashlib import sha256
 from typing import Any
 
 import sqlalchemy as sa
@@ -44,6 +45,12 @@ def insert(session: Session, table: str, **values: Any) -> Mapping[str, Any]:
     if existing is None:
         session.execute(sa.insert(Base.metadata.tables[table]).values(**row))
     return existing or row
+
+
+def insert_row(table: str, **values: Any) -> Mapping[str, Any]:
+    """Call `insert` in a transaction of its own."""
+    with db.transaction() as session:
+        return insert(session, table, **values)
 
 
 def _existing(session: Session, table: sa.Table, row: Mapping[str, Any]) -> Mapping[str, Any] | None:
@@ -109,3 +116,15 @@ def query_column(query: str) -> list:
 
 def update_row(model: type, key: str, **values: Any) -> None:
     update(model, model.id == key, **values)
+
+
+def hash_rows(database: db.Database, skipped: Container[str], exempt: Container[str] = ()) -> dict[str, str]:
+    """Return a digest of each table's rows, without *skipped* tables and *exempt* ``table.column`` names."""
+    digests = {}
+    with database.read.connect() as connection:
+        for table in Base.metadata.sorted_tables:
+            if table.name not in skipped:
+                columns = [column for column in table.columns if str(column) not in exempt]
+                rows = sorted(repr(tuple(row)) for row in connection.execute(sa.select(*columns)))
+                digests[table.name] = sha256("\n".join(rows).encode()).hexdigest()
+    return digests

@@ -5,7 +5,7 @@ import hmac
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
-from http.server import ThreadingHTTPServer
+from urllib.parse import urljoin
 
 import pytest
 
@@ -15,46 +15,34 @@ from portal.audit import log
 from portal.core.actor import Actor, system_actor
 from portal.core.permissions import Role
 from tests.support.actors import make_actor
-from tests.support.loopback import QuietHandler, serving
+from tests.support.loopback import MockServer, QuietHandler
 from tests.support.rows import insert_actors
 
 KEY = "k" * 32
 SYSTEM = system_actor(datetime(2026, 11, 21, 3, 4, 5, tzinfo=UTC))
 
 
-class Receiver(ThreadingHTTPServer):
+class Receiver(MockServer):
     """A loopback endpoint that records requests and responds with *status*."""
 
-    daemon_threads = True
-
     def __init__(self) -> None:
-        super().__init__(("127.0.0.1", 0), _Handler)
         self.calls: list[tuple[dict[str, str], bytes]] = []
-        self.status = 204
-        self.retry_after = ""
+        self.status, self.retry_after = 204, ""
 
-    @property
-    def url(self) -> str:
-        return f"http://127.0.0.1:{self.server_port}/hook?x=1"
-
-
-class _Handler(QuietHandler):
-    server: Receiver
-
-    def do_POST(self) -> None:
-        body = self.rfile.read(int(self.headers["content-length"]))
-        self.server.calls.append(({key.lower(): value for key, value in self.headers.items()}, body))
-        self.send_response(self.server.status)
-        if self.server.retry_after:
-            self.send_header("Retry-After", self.server.retry_after)
-        if self.server.status == 302:
-            self.send_header("Location", f"http://127.0.0.1:{self.server.server_port}/elsewhere")
-        self.end_headers()
+    def _post(self, request: QuietHandler, body: bytes) -> None:
+        self.calls.append(({key.lower(): value for key, value in request.headers.items()}, body))
+        request.send_response(self.status)
+        if self.retry_after:
+            request.send_header("Retry-After", self.retry_after)
+        if self.status == 302:
+            request.send_header("Location", urljoin(self.url, "/elsewhere"))
+        request.end_headers()
 
 
 @pytest.fixture
 def receiver() -> Iterator[Receiver]:
-    with serving(Receiver()) as server:
+    with Receiver() as server:
+        server.url += "hook?x=1"
         yield server
 
 

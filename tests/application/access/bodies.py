@@ -15,6 +15,7 @@ from portal import db
 from portal.core.digest import digest_bytes
 from portal.core.ids import new_id
 from portal.core.permissions import Role
+from portal.correspondence import service as correspondence
 from portal.correspondence.escalation import mandates
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
@@ -46,6 +47,7 @@ from portal.works.submissions.latest import get_latest_submission
 from tests.application.access.world import PASSWORD, World
 from tests.support.actors import system_now
 from tests.support.images import make_image
+from tests.support.scenarios.voting_site import SIGN
 
 Body = Mapping[str, Any]
 _SOON = (datetime.now(ZoneInfo("Asia/Tokyo")) + timedelta(days=7)).strftime("%Y-%m-%dT%H:%M")
@@ -98,8 +100,7 @@ def _adapt_proposal(world: World) -> Body:
 
 
 def _round(world: World, name: str = "round_id") -> RoundView:
-    round_: RoundView = _read(signoffs.get_round, round_id=world.things["own"][name])
-    return round_
+    return _read(signoffs.get_round, round_id=world.things["own"][name])
 
 
 def _extend(world: World) -> Body:
@@ -118,10 +119,7 @@ def _sign(world: World, name: str = "round_id") -> Body:
         "revision": round_.revision_digest, "submission": submission.digest if submission else "",
         "consents": round_.consent_digest, "frame": round_.frame_digest,
     }  # fmt: skip
-    return {
-        **digests, "key": new_id(), "decision": "approve", "text": "y", "mandate": "y", "naming": "public",
-        "listing": "public", "corrections": "y",
-    }  # fmt: skip
+    return {**digests, **SIGN, "key": new_id(), "corrections": "y"}
 
 
 def _sign_without_waiting_list(world: World) -> Body:
@@ -241,7 +239,6 @@ _PROVIDER = {
 
 
 def _edit_member(world: World) -> Body:
-
     view = _read(get_member, member_id=world.things["own"]["member_id"])
     return {**_MEMBER, "slug": "company-own", "shown": view.digest}
 
@@ -253,7 +250,6 @@ def _confirm_import(_world: World) -> Body:
 
 
 def _edit_association(_world: World) -> Body:
-
     view = _read(find_association)
     return {
         "name_en": "Fictional Content Association", "code": "FCA", "address_en": "1 Example Street",
@@ -263,13 +259,10 @@ def _edit_association(_world: World) -> Body:
 
 
 def _claim_digest(world: World) -> str:
-
     return str(_read(get_claim, claim_id=world.things["own"]["authority_id"]).digest)
 
 
 def _respond(world: World) -> Body:
-    from portal.correspondence import service as correspondence
-
     demands = _read(correspondence.list_issue_demands, issue_id=world.things["own"]["issue_id"])
     return {"received_at": _now(), "from_text": "Addressee", "summary": "No."} | {
         f"demand_{demand.number}": "refused" for demand in demands

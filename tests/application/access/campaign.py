@@ -21,30 +21,26 @@ from portal.correspondence import service as correspondence
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import Attachment
 from portal.correspondence.escalation import mandates
-from portal.correspondence.inquiries import raise_inquiry
 from portal.correspondence.models import DeliveryChannel
 from portal.document.edits import ChangeKind, TextChange
 from portal.drafting import service as drafting
-from portal.drafting import visibility, working_copy
+from portal.drafting import visibility
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
 from portal.drafting.discussion import comments, policy, proposals
 from portal.drafting.wizard import service as wizard
-from portal.evidence.offers import offer_evidence
-from portal.identity.people.service import create_person
+from portal.jobs.models import Job
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.members.authority_rules import AuthorityBasis, AuthorityKind
 from portal.members.invitations.referrals import redirect_invitation
 from portal.members.invitations.service import invite_person
 from portal.members.seats.authority import EvidenceUpload, claim_authority
-from portal.members.seats.service import add_seat
-from portal.notifications import mailer
+from portal.notifications.models import Message
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.corrections import service as corrections
-from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel as By
@@ -54,18 +50,24 @@ from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.opening import open_round
 from portal.tasks import service as tasks
 from portal.tasks.dto import TaskStep
+from portal.tasks.models import Task
 from portal.works.claims.emails import ask_claimants
 from portal.works.claims.service import list_work_claims
 from portal.works.formats.spreadsheet import read_works_file
 from portal.works.lists.service import delete_row, get_works_list
 from portal.works.lists.uploads import confirm_upload, save_upload
-from tests.support.actors import refresh_actor
+from tests.application.demo_after_issue import inquire, offer_clip
+from tests.support.actors import refresh_actor, system_now
 from tests.support.arguments import make_offline_entry, make_submitted
 from tests.support.audit.inventory import list_rows
 from tests.support.correspondence.rows import share_file
 from tests.support.drafting.discussion import store_read_confirmation
-from tests.support.factories import add_user
-from tests.support.issuing import issue_letter
+from tests.support.drafting.working_copy import edit_text, load_working_copy
+from tests.support.factories import add_seated_user, add_user
+from tests.support.issuing import close_and_countersign, issue_letter
+from tests.support.queued_mail import get_values, list_message_rows
+from tests.support.rows import execute, update_row
+from tests.support.scenario import CONSENTS
 from tests.support.scenarios.corrections import load_texts, propose_texts
 
 WORKS = (
@@ -73,7 +75,6 @@ WORKS = (
     "星空ニュース劇場,Starlit News,テレビ,2003,https://works.example/starlit-news\n"
     "宙の天気図{n},Weather Map {n},テレビ,2012,\n"
 )
-CONSENTS = {"text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True}
 _BASIS = AuthorityBasis(AuthorityKind.representative, "Representative director", date(2026, 11, 1))
 CHOICE_PARAMETERS = frozenset(
     {"kind", "edition", "file_kind", "level", "step", "section_id", "block_id", "code", "purpose"}
@@ -85,14 +86,19 @@ CHOICE_PARAMETERS = frozenset(
 class CampaignIds:
     """IDs by URL parameter name: those shared by the campaign, and those of each member."""
 
+    brief: briefs.Brief
     shared: dict[str, str] = field(default_factory=dict)
     of: dict[str, dict[str, str]] = field(default_factory=dict)
+
+    def publish_letter(self, staff: Actor) -> drafting.RevisionView:
+        """Add a letter to the campaign, and return its first revision."""
+        return scenario.publish_draft(staff, self.shared["campaign_id"], self.brief, "First.")
 
 
 def build_campaign(app: Flask, staff: Actor, actors: list[Actor], brief: briefs.Brief) -> CampaignIds:
     """Create a campaign for the members of *actors*, with letters in every state."""
     installation, worker = app.extensions["rensho-installation"], app.extensions["rensho-worker"]()
-    result = CampaignIds()
+    result = CampaignIds(brief)
     campaign = scenario.set_up_campaign(staff, brief, [actor.member_id or "" for actor in actors], "gojuon")
     result.shared["campaign_id"] = campaign.id
     scenario.add_exhibits(staff, installation, campaign.id, brief)
@@ -103,77 +109,64 @@ def build_campaign(app: Flask, staff: Actor, actors: list[Actor], brief: briefs.
         )
         result.of[actor.member_id or ""] = {"submission_id": submission.id, "number": "1"}
     result.shared["claim_key"] = db.read(list_work_claims, staff, campaign_id=campaign.id)[0].key
-    _add_other_campaigns(result, staff, actors, brief)
-    _add_draft(result, staff, campaign.id, brief)
+    _add_other_campaigns(result, staff, actors)
+    _add_draft(result, staff)
     _add_discussion(result, staff, actors)
-    _add_open_vote(result, staff, actors, campaign.id, brief)
+    _add_open_vote(result, staff, actors)
     db.run(ask_claimants, staff, campaign_id=campaign.id, keys=[result.shared["claim_key"]])
-    _add_offline_answers(result, staff, actors, campaign.id, brief, installation)
-    refreshed = [refresh_actor(actor) for actor in (staff, *actors)]
-    _add_corrected_vote(result, refreshed[0], refreshed[1:], campaign.id, brief)
-    _add_carried_letters(result, refreshed[0], refreshed[1:], campaign.id, brief)
-    issue = _add_issued_letters(result, refreshed[0], refreshed[1:], campaign.id, brief, app)
-    _add_correspondence(result, refreshed[0], refreshed[1:], issue, installation)
-    _add_people(result, refreshed[0], installation)
-    result.shared["offer_id"] = db.run(
-        offer_evidence,
-        refreshed[1],
-        campaign_id=campaign.id,
-        work="星空ニュース劇場",
-        captured_at=staff.at,
-        data=b"offered clip",
-        file_name="clip.mp4",
-        files=installation.files,
-    )
+    _add_offline_answers(result, staff, actors, installation)
+    staff, *actors = map(refresh_actor, (staff, *actors))
+    _add_corrected_vote(result, staff, actors)
+    _add_carried_letters(result, staff, actors)
+    issue = _add_issued_letters(result, staff, actors, app)
+    _add_correspondence(result, staff, actors, issue, installation)
+    _add_people(result, staff, installation)
+    result.shared["offer_id"] = offer_clip(actors[0], campaign.id, "星空ニュース劇場", installation.files)
     result.shared["exhibit_id"] = _first("exhibit", campaign_id=campaign.id)
     worker.drain(datetime.now(UTC))
     # Reserve this one last, so that the worker does not seal it.
-    refreshed = [refresh_actor(actor) for actor in (staff, *actors)]
-    unsealed = _countersigned(refreshed[0], refreshed[1:], campaign.id, brief)
+    staff, *actors = map(refresh_actor, (staff, *actors))
+    unsealed = _countersigned(result, staff, actors)
     result.shared["reserved_issue_id"] = db.run(
         issuance.reserve_issue,
-        refreshed[0],
+        staff,
         letter_id=unsealed,
         installation=installation,
         accept_empty_annex=True,
     ).id
-    with db.get_database().write.begin() as connection:  # Nor may a later run of the worker.
-        key = issuance.get_seal_job_key(result.shared["reserved_issue_id"])
-        connection.execute(sa.text("DELETE FROM job WHERE key = :key"), {"key": key})
+    key = issuance.get_seal_job_key(result.shared["reserved_issue_id"])
+    execute(sa.delete(Job).filter_by(key=key))  # Nor may a later run of the worker.
     return result
 
 
-def _add_other_campaigns(result: CampaignIds, staff: Actor, actors: list[Actor], brief: briefs.Brief) -> None:
+def _add_other_campaigns(result: CampaignIds, staff: Actor, actors: list[Actor]) -> None:
     """Add three campaigns: one with draft works lists, one with invalid rows, and one not yet joined."""
     ids = [actor.member_id or "" for actor in actors]
-    result.shared["asked_campaign_id"] = scenario.set_up_campaign(staff, brief, ids, "gojuon").id
-    early = result.shared["early_campaign_id"] = scenario.set_up_campaign(staff, brief, ids, "gojuon").id
-    with_invalid_rows = result.shared["mending_campaign_id"] = scenario.set_up_campaign(
-        staff, brief, ids, "gojuon"
-    ).id
+    asked, early, with_invalid_rows = (
+        scenario.set_up_campaign(staff, result.brief, ids, "gojuon").id for _ in range(3)
+    )
+    result.shared |= {
+        "asked_campaign_id": asked,
+        "early_campaign_id": early,
+        "mending_campaign_id": with_invalid_rows,
+    }
     for actor in actors:
-        _upload_invalid_rows(actor, with_invalid_rows)
+        scope = {"campaign_id": with_invalid_rows, "member_id": actor.member_id}
+        db.run(answer_invitation, actor, **scope, join=True)
+        upload_id = _upload(actor, with_invalid_rows, WORKS.format(n=1) + ",,映画,2001,\n")
+        db.run(confirm_upload, actor, **scope, upload_id=upload_id)
         scope = {"campaign_id": early, "member_id": actor.member_id}
         db.run(answer_invitation, actor, **scope, join=True)
-        for number in range(2):
-            data = (WORKS + "塩の道,Salt Road,映画,2013,\n").format(n=number).encode()
-            upload_id = _upload(actor, early, data)
-            if number == 0:  # The second upload stays unconfirmed.
-                db.run(confirm_upload, actor, **scope, upload_id=upload_id)
-                version = db.read(get_works_list, actor, **scope).version
-                db.run(delete_row, refresh_actor(actor), **scope, number=2, expected_version=version)
+        works = WORKS + "塩の道,Salt Road,映画,2013,\n"
+        db.run(confirm_upload, actor, **scope, upload_id=_upload(actor, early, works.format(n=0)))
+        version = db.read(get_works_list, actor, **scope).version
+        db.run(delete_row, refresh_actor(actor), **scope, number=2, expected_version=version)
+        _upload(actor, early, works.format(n=1))  # It stays unconfirmed.
 
 
-def _upload_invalid_rows(actor: Actor, campaign_id: str) -> None:
+def _upload(actor: Actor, campaign_id: str, works: str, **options: bool) -> str:
     scope = {"campaign_id": campaign_id, "member_id": actor.member_id}
-    db.run(answer_invitation, actor, **scope, join=True)
-    data = (WORKS.format(n=1) + ",,映画,2001,\n").encode()
-    db.run(confirm_upload, actor, **scope, upload_id=_upload(actor, campaign_id, data))
-
-
-def _upload(actor: Actor, campaign_id: str, data: bytes, **options: bool) -> str:
-    scope = {"campaign_id": campaign_id, "member_id": actor.member_id}
-    result = read_works_file(data)
+    result = read_works_file(data := works.encode())
     return db.run(save_upload, actor, **scope, file_name="works.csv", data=data, result=result, **options).id
 
 
@@ -182,22 +175,14 @@ def _first(table: str, **where: Any) -> str:
     return list_rows(table, 1, **where)[0].id
 
 
-def _publish(staff: Actor, campaign_id: str, brief: briefs.Brief) -> drafting.RevisionView:
-    return scenario.publish_draft(staff, campaign_id, brief, "First.")
-
-
-def _add_draft(result: CampaignIds, staff: Actor, campaign_id: str, brief: briefs.Brief) -> None:
+def _add_draft(result: CampaignIds, staff: Actor) -> None:
     """Add a letter with two revisions and no vote."""
-    first = _publish(staff, campaign_id, brief)
+    campaign_id, first = result.shared["campaign_id"], result.publish_letter(staff)
     append_sentence(staff, first.letter_id, "Soon.")
-    copy = db.read(working_copy.get_working_copy, staff, letter_id=first.letter_id)
-    versions = {code: draft.version for code, draft in copy.items()}
-    second = db.run(
-        working_copy.publish_revision, staff, letter_id=first.letter_id, versions=versions, note="Second."
-    )
+    second = scenario.publish_working_copy(staff, first.letter_id, "Second.")
     append_sentence(staff, first.letter_id, "Very soon.")
     # A completed brief, for the next letter.
-    answers = {"brief": brief.as_json(), "version": 0}
+    answers = {"brief": result.brief.as_json(), "version": 0}
     db.run(wizard.reset_wizard, staff, campaign_id=campaign_id, **answers)
     subject = {"kind": holds.LETTER_KIND, "thing_id": first.letter_id, "campaign_id": campaign_id}
     hold = db.run(holds.hold_if_flagged, staff, **subject, text="None of us will license.", language="en")
@@ -232,26 +217,24 @@ def _add_discussion(result: CampaignIds, staff: Actor, actors: list[Actor]) -> N
             ("", visibility.Audience.staff),
             ("waiting_", visibility.Audience.participants),
         ):
-            comment = add_comment(actor, text="Why?", audience=audience)
+            ids[f"{name}comment_id"] = add_comment(actor, text="Why?", audience=audience).id
             (proposal,) = db.run(
                 proposals.create_proposals, actor, **target, changes=[change], reason="", audience=audience
             )
-            ids |= {f"{name}comment_id": comment.id, f"{name}proposal_id": proposal.id}
-        resolved = add_comment(actor, text="Fine.", audience=visibility.Audience.staff)
-        db.run(comments.resolve_thread, staff, comment_id=resolved.id)
-        ids["resolved_comment_id"] = resolved.id
+            ids[f"{name}proposal_id"] = proposal.id
+        ids["resolved_comment_id"] = add_comment(actor, text="Fine.", audience=visibility.Audience.staff).id
+        db.run(comments.resolve_thread, staff, comment_id=ids["resolved_comment_id"])
 
 
 def append_sentence(staff: Actor, letter_id: str, sentence: str) -> None:
     """Append a sentence to the longest paragraph in each language."""
-    copy = db.read(working_copy.get_working_copy, staff, letter_id=letter_id)
-    longest = {code: max(draft.text.splitlines(), key=len) for code, draft in copy.items()}
-    texts = {
-        code: draft.text.replace(longest[code], f"{longest[code]} {sentence}", 1)
-        for code, draft in copy.items()
-    }
-    versions = {code: draft.version for code, draft in copy.items()}
-    db.run(working_copy.save_texts, staff, letter_id=letter_id, versions=versions, texts=texts)
+
+    def append(text: str) -> str:
+        longest = max(text.splitlines(), key=len)
+        return text.replace(longest, f"{longest} {sentence}", 1)
+
+    for language in load_working_copy(staff, letter_id):
+        edit_text(staff, letter_id, append, language)
 
 
 def _open(staff: Actor, letter_id: str) -> RoundView:
@@ -276,11 +259,9 @@ def submit_answer(actor: Actor, round_id: str, decision: str, **options: Any) ->
     )
 
 
-def _add_open_vote(
-    result: CampaignIds, staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief
-) -> None:
+def _add_open_vote(result: CampaignIds, staff: Actor, actors: list[Actor]) -> None:
     """Add a letter with an open vote, which every member has approved with a reservation."""
-    revision = _publish(staff, campaign_id, brief)
+    revision = result.publish_letter(staff)
     round_ = _open(staff, revision.letter_id)
     section = next(iter(revision.document.sections.values()))[0].id
     for actor in actors:
@@ -293,7 +274,7 @@ def _add_open_vote(
         own = result.of[actor.member_id or ""]
         signoff_id = _first("signoff", round_id=round_.id, member_id=actor.member_id)
         own |= {"signoff_id": signoff_id, "reservation_id": _first("reservation", signoff_id=signoff_id)}
-        _upload(actor, campaign_id, WORKS.format(n=3).encode(), allow_submitted=True)
+        _upload(actor, round_.campaign_id, WORKS.format(n=3), allow_submitted=True)
     result.shared |= {"round_id": round_.id, "voting_letter_id": revision.letter_id}
 
 
@@ -315,29 +296,20 @@ def request_signature(staff: Actor, round_id: str, member_id: str) -> str:
 
 
 def _read_emailed_token(email: str) -> str:
-    secret = list_rows("message", recipient=email)[0].secret
-    return str(mailer.get_mailer().decrypt(secret)["path"].rpartition("/")[2])
+    """Return the token of the link in the first email to this address."""
+    return get_values(list_message_rows(Message.recipient == email)[0])["path"].rpartition("/")[2]
 
 
-def _add_offline_answers(
-    result: CampaignIds,
-    staff: Actor,
-    actors: list[Actor],
-    campaign_id: str,
-    brief: briefs.Brief,
-    installation: Any,
-) -> None:
+def _add_offline_answers(result: CampaignIds, staff: Actor, actors: list[Actor], installation: Any) -> None:
     """Add two open votes with offline answers: confirmed in one, awaiting confirmation in the other."""
     colleague = add_user(Role.case_manager, language="en")
     for name, confirmed in (("heard_id", True), ("waiting_heard_id", False)):
-        round_ = _open(staff, _publish(staff, campaign_id, brief).letter_id)
+        round_ = _open(staff, result.publish_letter(staff).letter_id)
         if confirmed:
             result.shared["heard_round_id"] = round_.id
         for actor in actors:
-            recorder, member_round = (
-                refresh_actor(staff),
-                db.read(signoffs.get_member_round, actor, round_id=round_.id),
-            )
+            recorder = refresh_actor(staff)
+            member_round = db.read(signoffs.get_member_round, actor, round_id=round_.id)
             answer = db.run(
                 offline.record_offline_answer,
                 recorder,
@@ -363,14 +335,9 @@ def _add_offline_answers(
                 )
 
 
-def _add_corrected_vote(
-    result: CampaignIds, staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief
-) -> None:
+def _add_corrected_vote(result: CampaignIds, staff: Actor, actors: list[Actor]) -> None:
     """Add a vote with a correction that members may still object to, and another that is pending."""
-    revision = _publish(staff, campaign_id, brief)
-    round_ = _open(staff, revision.letter_id)
-    for actor in actors:
-        submit_answer(actor, round_.id, "approve")
+    round_ = _open_and_approve(result, staff, actors)
     colleague = replace(staff, person_id=actors[0].person_id)  # The proposer cannot also confirm.
     for reason in ("A comma.", "Another comma."):
         view = db.read(signoffs.get_round, staff, round_id=round_.id)
@@ -397,36 +364,31 @@ def _correct_texts(view: RoundView, reason: str) -> dict[str, str]:
     return {"en": texts["en"].replace(longest, longest.replace(" ", ", ", len(reason) // 8), 1)}
 
 
-def _approved_round(staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief) -> RoundView:
-    revision = _publish(staff, campaign_id, brief)
-    round_ = _open(staff, revision.letter_id)
+def _open_and_approve(result: CampaignIds, staff: Actor, actors: list[Actor]) -> RoundView:
+    round_ = _open(staff, result.publish_letter(staff).letter_id)
     for actor in actors:
         submit_answer(actor, round_.id, "approve")
-    return db.run(close_round, staff, round_id=round_.id)
+    return round_
 
 
-def _add_carried_letters(
-    result: CampaignIds, staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief
-) -> None:
+def _add_carried_letters(result: CampaignIds, staff: Actor, actors: list[Actor]) -> None:
     """Add a letter that awaits countersignatures and one that awaits issue."""
-    result.shared["carried_round_id"] = _approved_round(staff, actors, campaign_id, brief).id
-    result.shared["countersigned_letter_id"] = _countersigned(staff, actors, campaign_id, brief)
+    carried = result.shared["carried_round_id"] = _open_and_approve(result, staff, actors).id
+    db.run(close_round, staff, round_id=carried)
+    result.shared["countersigned_letter_id"] = _countersigned(result, staff, actors)
 
 
-def _countersigned(staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief) -> str:
-    round_ = _approved_round(staff, actors, campaign_id, brief)
-    shown = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-    db.run(countersign_letter, staff, round_id=round_.id, **shown)
+def _countersigned(result: CampaignIds, staff: Actor, actors: list[Actor]) -> str:
+    round_ = _open_and_approve(result, staff, actors)
+    close_and_countersign(round_, staff, staff)
     return round_.letter_id
 
 
-def _add_issued_letters(
-    result: CampaignIds, staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief, app: Flask
-) -> str:
+def _add_issued_letters(result: CampaignIds, staff: Actor, actors: list[Actor], app: Flask) -> str:
     """Add a published letter and a sealed one that a member could still join. Return the first's ID."""
     installation, worker = app.extensions["rensho-installation"], app.extensions["rensho-worker"]()
     sealed, published = (
-        issue_letter(staff, _countersigned(staff, signers, campaign_id, brief), installation, worker)
+        issue_letter(staff, _countersigned(result, staff, signers), installation, worker)
         for signers in (actors[:1], actors)
     )
     db.run(letters.publish_issue, staff, issue_id=published.id)
@@ -481,15 +443,8 @@ def _add_correspondence(
     share_file(staff, response.id, response.file)
     result.shared["response_id"] = result.shared["entry_id"] = response.id
     for actor in actors:
-        inquiry = db.run(
-            raise_inquiry,
-            actor,
-            campaign_id=result.shared["campaign_id"],
-            text="Our hero.",
-            url=None,
-            exhibits=[Attachment("clip.mp4", installation.files.put(b"clip"))],
-        )
-        result.of[actor.member_id or ""]["inquiry_id"] = inquiry.id
+        inquiry_id = inquire(actor, result.shared["campaign_id"], installation.files)
+        result.of[actor.member_id or ""]["inquiry_id"] = inquiry_id
     db.run(mandates.set_mandate, actors[-1], campaign_id=result.shared["campaign_id"], given=True)
 
 
@@ -501,6 +456,13 @@ def _add_people(result: CampaignIds, staff: Actor, installation: Any) -> None:
         own["named_invitation_id"] = _redirect_invitation(staff, member_id, key)
         own["seat_id"] = _create_viewer(member_id, key)
         own.update(_claim(staff, _create_viewer(member_id, f"{key}-claimed"), installation))
+
+
+def _create_viewer(member_id: str, key: str) -> str:
+    """Create a user with a viewer's seat and return the seat's ID."""
+    return add_seated_user(
+        system_now(), member_id, [Role.viewer], f"seat-{key}@company.example", "Someone"
+    ).id
 
 
 def _invite(staff: Actor, member_id: str, email: str) -> str:
@@ -542,13 +504,6 @@ def create_api_credentials(app: Flask, staff: Actor, member: Actor) -> dict[str,
     return {"token_id": token.id, "feed_token": feed.secret, "endpoint_id": _first("webhook_endpoint")}
 
 
-def _create_viewer(member_id: str, key: str) -> str:
-    """Create a user with a viewer's seat and return the seat's ID."""
-    system = system_actor(datetime.now(UTC))
-    person = db.run(create_person, system, email=f"seat-{key}@company.example", name="Someone", language="en")
-    return db.run(add_seat, system, person_id=person.id, member_id=member_id, roles=[Role.viewer]).id
-
-
 def create_tasks(app: Flask, person_id: str, member_id: str | None) -> dict[str, str]:
     """Create two background tasks for a user: one queued, and one finished with a file."""
     actor = replace(system_actor(datetime.now(UTC)), person_id=person_id, member_id=member_id)
@@ -563,24 +518,15 @@ def create_tasks(app: Flask, person_id: str, member_id: str | None) -> dict[str,
             payload={},
             steps=(TaskStep(msg("Read the file"), 1),),
         )
-    file = {
-        "digest": app.extensions["rensho-passing"].put(b"made"),
-        "id": ids["done_errand_id"],
-        "at": actor.at,
-    }
-    table = db.Base.metadata.tables["errand"]
-    with db.transaction() as session:
-        session.execute(
-            sa.update(table)
-            .where(table.c.id == file["id"])
-            .values(
-                state="done",
-                ended_at=actor.at,
-                said=msg("Done.").as_json(),
-                file_digest=file["digest"],
-                file_name="works.csv",
-                file_type="text/csv",
-                file_size=4,
-            )
-        )
+    update_row(
+        Task,
+        ids["done_errand_id"],
+        state="done",
+        ended_at=actor.at,
+        said=msg("Done.").as_json(),
+        file_digest=app.extensions["rensho-passing"].put(b"made"),
+        file_name="works.csv",
+        file_type="text/csv",
+        file_size=4,
+    )
     return ids

@@ -11,18 +11,16 @@ from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-import sqlalchemy as sa
 from flask import Flask, g
 from flask.testing import FlaskClient
 
 from portal import db
-from portal.app import create_app
-from portal.config.settings import Settings
 from portal.core.actor import Actor, system_actor
 from portal.core.assurance import Assurance
 from portal.core.encryption import create_cipher
 from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Role
 from portal.drafting.composition.clauses import load_builtin_clauses
+from portal.identity.models import Person
 from portal.identity.people.service import create_person
 from portal.identity.sessions import SessionGrant
 from portal.letters import letterhead
@@ -30,19 +28,21 @@ from portal.members.dto import SeatView
 from portal.members.registry.logos import describe_image, prepare_logo, set_member_logo
 from portal.members.registry.service import create_member, set_association
 from portal.members.registry.validation import MemberRow
-from portal.members.seats.service import add_seat, end_seat
+from portal.members.seats.service import end_seat, load_seat
+from portal.notifications.models import Message
 from portal.rehearsal import inputs, scenario
 from portal.signoffs.rounds.queries import get_round_row
 from tests.application.access import campaign
 from tests.application.demo_after_issue import load_example_brief
 from tests.application.demo_site import Persona
 from tests.support.actors import refresh_actor
-from tests.support.audit.inventory import list_rows
-from tests.support.factories import configure
-from tests.support.rows import insert
+from tests.support.app import create_migrated_app
+from tests.support.databases import use_database
+from tests.support.factories import add_seated_user, configure
+from tests.support.installations import SECRET
+from tests.support.rows import insert, insert_row, query_column, update_row
 from tests.support.sessions import bypass_step_up, encode_cookie, start_test_session
 
-OWNERSHIPS = ("own", "other", "elsewhere", "none")
 MEMBER_PERSONAS = tuple(role.value for role in Role if role in MEMBER_ROLES)
 STAFF_PERSONAS = tuple(role.value for role in Role if role in STAFF_ROLES)
 PERSONAS = ("anonymous", "no seat", "ended seat", "disabled", *MEMBER_PERSONAS, *STAFF_PERSONAS)
@@ -74,7 +74,6 @@ class World:
 def world(folder: Path, url: str = "", assurance: Assurance = Assurance.strict) -> Iterator[World]:
     """Build the world through the use cases, and make its database (SQLite, or *url*) the current one."""
     with open_app(folder, url) as state:
-        db.run_migrations(state.database)
         _populate(state, assurance)
         _sign_in_personas(state)
         yield state
@@ -99,22 +98,12 @@ def open_saved_world(folder: Path) -> Iterator[World]:
 @contextmanager
 def open_app(folder: Path, url: str = "") -> Iterator[World]:
     """Open the application on the data in *folder*."""
-    settings = Settings(
-        data_dir=folder,
-        database_url=url or f"sqlite:///{folder / 'rensho.db'}",
-        secret_key="s" * 40,
-        demo=True,
-    )
-    app = create_app(settings)
+    app = create_migrated_app(folder, url, demo=True)
     app.testing = True
     app.extensions["csrf"].protect = _skip_csrf_check  # CSRF has its own tests.
     bypass_step_up(app)  # Step-up authentication has its own tests.
-    state = World(app, db.get_database())
-    try:
-        yield state
-    finally:
-        db.set_database(None)
-        state.database.dispose()
+    with use_database(db.get_database()) as database:
+        yield World(app, database)
 
 
 def _sign_in_personas(test_world: World) -> None:
@@ -142,17 +131,11 @@ def _session(persona: Persona) -> SessionGrant:
     assert persona.person_id is not None
     disabled = persona.name == "disabled"
     if disabled:
-        _set_disabled(persona.person_id, None)
+        update_row(Person, persona.person_id, disabled_at=None)
     session_grant = start_test_session(persona.person_id, persona.seat_id)
     if disabled:
-        _set_disabled(persona.person_id, datetime.now(UTC))
+        update_row(Person, persona.person_id, disabled_at=datetime.now(UTC))
     return session_grant
-
-
-def _set_disabled(person_id: str, at: datetime | None) -> None:
-    person = db.Base.metadata.tables["person"]
-    with db.transaction() as session:
-        session.execute(sa.update(person).where(person.c.id == person_id).values(disabled_at=at))
 
 
 # --- Fixture data ---
@@ -206,7 +189,7 @@ def _populate(test_world: World, assurance: Assurance) -> None:
     for ownership in ("own", "other", "elsewhere"):
         things = test_world.things[ownership]
         things["provider_id"] = _provider(things["member_id"], ownership)
-        things["person_id"] = list_rows("seat", id=things["seat_id"])[0].person_id
+        things["person_id"] = db.fetch(load_seat, things["seat_id"]).person_id
         things["seatless_person_id"] = _create_seatless_user(system, ownership)
         things["mailed_token"] = "no-such-token"
     test_world.things["own"]["twin_id"] = _company(staff, "twin", 4)  # Is in no campaign.
@@ -261,11 +244,10 @@ def _file_parameters(test_world: World) -> dict[str, str]:
 
 def _bounce_message() -> str:
     """Mark a sent message as bounced and return its ID."""
-    with db.transaction() as session:
-        query = "SELECT max(id) FROM message WHERE template = 'campaigns/invited' AND state = 'sent'"
-        message_id = str(session.scalar(sa.text(query)))
-        bounced = "UPDATE message SET state = 'bounced', last_error = '550 no such mailbox' WHERE id = :id"
-        session.execute(sa.text(bounced), {"id": message_id})
+    message_id = max(
+        query_column("SELECT id FROM message WHERE template = 'campaigns/invited' AND state = 'sent'")
+    )
+    update_row(Message, message_id, state="bounced", last_error="550 no such mailbox")
     return message_id
 
 
@@ -294,23 +276,9 @@ def _create_seatless_user(system: Actor, name: str) -> str:
 
 
 def _seat(system: Actor, member_id: str | None, name: str, roles: Iterable[Role]) -> SeatView:
-    person = db.run(
-        create_person,
-        system,
-        email=f"{name.replace(' ', '-').replace('_', '-')}@{'fca' if member_id is None else 'company'}.example",
-        name=f"Person {name}",
-        language="en",
-        password=PASSWORD,
-    )
-    return db.run(
-        add_seat,
-        system,
-        person_id=person.id,
-        member_id=member_id,
-        roles=list(roles),
-        title={"en": "Director"},
-        authority="Director",
-    )
+    email = f"{name.replace(' ', '-').replace('_', '-')}@{'fca' if member_id is None else 'company'}.example"
+    office = {"title": {"en": "Director"}, "authority": "Director"}
+    return add_seated_user(system, member_id, list(roles), email, f"Person {name}", PASSWORD, **office)
 
 
 def _people(test_world: World, system: Actor, own: str) -> None:
@@ -327,22 +295,23 @@ def _people(test_world: World, system: Actor, own: str) -> None:
         seat = _seat(system, None, name, [Role(name)])
         test_world.personas[name] = Persona(name, seat.person_id, seat.id)
         if name == Role.officer:
-            officer, installation = (
-                scenario.actor_for_seat(seat, system.at),
-                test_world.app.extensions["rensho-installation"],
-            )
+            officer = scenario.actor_for_seat(seat, system.at)
+            installation = test_world.app.extensions["rensho-installation"]
             scenario.add_signature(officer, installation, {"signature": "signature.png"})
 
 
 def _add_personal_objects(test_world: World) -> None:
     """Create each user's personal objects: a session, a passkey, an SSO link and background tasks."""
+    provider = {"provider_id": test_world.things["own"]["provider_id"], "issuer": "https://127.0.0.1:1/own"}
     for name, persona in test_world.personas.items():
         test_world.personal[name] = dict.fromkeys(PERSONAL, UNKNOWN_ID)
         if persona.person_id is not None:
             test_world.personal[name] = {
                 "session_id": _session(persona).session_id,
-                "passkey_id": _passkey(persona.person_id),
-                "link_id": _link(test_world.things["own"]["provider_id"], persona.person_id),
+                "passkey_id": insert_row("passkey", person_id=persona.person_id, name="Mine")["id"],
+                "link_id": insert_row(
+                    "oidc_identity", person_id=persona.person_id, subject=persona.person_id, **provider
+                )["id"],
                 **campaign.create_tasks(test_world.app, persona.person_id, persona.member_id),
             }
     unknown_ids = dict.fromkeys(PERSONAL, UNKNOWN_ID)
@@ -352,34 +321,11 @@ def _add_personal_objects(test_world: World) -> None:
 
 def _provider(member_id: str, name: str) -> str:
     """Create an identity provider for a company. Nothing listens at its URL."""
-    with db.transaction() as session:
-        row = insert(
-            session,
-            "oidc_provider",
-            member_id=member_id,
-            name=name,
-            issuer=f"https://127.0.0.1:1/{name}",
-            domains=[f"{name}.example"],
-            disabled_at=None,
-            secret=create_cipher("s" * 40, "oidc").encrypt(b"secret"),
-        )
-        return str(row["id"])
-
-
-def _link(provider_id: str, person_id: str) -> str:
-    """Link a user to an identity provider, and return the link's ID."""
-    with db.transaction() as session:
-        row = insert(
-            session,
-            "oidc_identity",
-            provider_id=provider_id,
-            person_id=person_id,
-            issuer="https://127.0.0.1:1/own",
-            subject=person_id,
-        )
-        return str(row["id"])
-
-
-def _passkey(person_id: str) -> str:
-    with db.transaction() as session:
-        return str(insert(session, "passkey", person_id=person_id, name="Mine", revoked_at=None)["id"])
+    return insert_row(
+        "oidc_provider",
+        member_id=member_id,
+        name=name,
+        issuer=f"https://127.0.0.1:1/{name}",
+        domains=[f"{name}.example"],
+        secret=create_cipher(SECRET, "oidc").encrypt(b"secret"),
+    )["id"]

@@ -12,7 +12,7 @@ from portal.notifications.delivery import deliver_due
 from portal.tasks.models import Task
 from tests.support.app import client_of
 from tests.support.factories import add_staff, create_association, make_member
-from tests.support.rows import insert
+from tests.support.rows import insert_row
 from tests.support.sessions import AccountBrowser, ensure_authenticator
 
 
@@ -65,21 +65,13 @@ class EraseInvitedStaff(_AdministratorJob):
     def __init__(self, request):
         super().__init__(request)
         for email in ("noor@alliance.example", "other@alliance.example"):
-            db.run(
-                invite_person,
-                self.actor,
-                email=email,
-                name="",
-                roles=[Role.case_manager],
-                member_id=None,
-            )
+            db.run(invite_person, self.actor, email=email, name="", roles=[Role.case_manager], member_id=None)
         deliver_due(datetime.now(UTC))
         installation = self.app.extensions["rensho-installation"]
         self.inbox, self.files = installation.settings.outbox_dir, installation.passing
         self.export, self.upload = self.files.put(b"noor@alliance.example"), self.files.put(b"Quiet Pier")
         for digest in (self.export, self.upload):
-            task = {"file_digest": digest, "given": self.upload, "seen_at": self.system.at}
-            db.run(lambda session, _actor, task=task: insert(session, "errand", **task), self.system)
+            insert_row("errand", file_digest=digest, given=self.upload, seen_at=self.system.at)
 
     def by_page(self):
         path = re.search(r"/people/[^/]+/erase", self.browser.get("/search?q=noor"))[0]

@@ -560,10 +560,7 @@ class LetterMachine(CheckedCampaign):
         if how == "withdraw":
             self.require(withdraw_signoff, signatory, round_id=round_id, key=new_id())
         elif how == "void":
-            history = db.read(
-                lambda session, _: list_signoff_history(session, round_id, signatory.member_id),
-                self.staff,
-            )
+            history = db.fetch(list_signoff_history, round_id, signatory.member_id)
             self.require(
                 voiding.void_approval,
                 self.staff,

@@ -203,10 +203,7 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         who, index = reservations[which % len(reservations)]
         vote = self.model.votes[-1]
         signoff = vote.actions[who][index]
-        history = db.read(
-            lambda session, _: list_signoff_history(session, self.round_ids[-1], self.member(who)),
-            self.staff,
-        )
+        history = db.fetch(list_signoff_history, self.round_ids[-1], self.member(who))
         reservation = history[index].reservation
         assert reservation is not None
         if lift:

@@ -315,9 +315,7 @@ class SupporterRules(BaseCampaignMachine):
         return ExpectedSignoff(AnswerContent("approve", naming, "withheld", True), screen, 0, self.model.now)
 
     def select(self, column, **values):
-        return db.read(
-            lambda session, _: session.scalars(sa.select(column).filter_by(**values)).one(), self.staff
-        )
+        return db.fetch(lambda session: session.scalars(sa.select(column).filter_by(**values)).one())
 
     def list_counted(self, number: int, validity: str = "counts") -> list[Applicant]:
         """Return the supporters whose signature has this *validity*. Closing does not end their waiting."""

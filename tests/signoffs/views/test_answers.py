@@ -15,7 +15,6 @@ from portal.members.registry.service import get_association, set_association
 from portal.signoffs import service as signoffs
 from portal.signoffs.countersigning.service import return_letter_to_drafting
 from portal.signoffs.rounds.closing import cancel_round, close_round
-from tests.faults.clients import APPROVE
 from tests.support.client import hidden_fields
 from tests.support.drafting.discussion import store_read_confirmation
 from tests.support.scenarios.voting_site import SIGN, open_vote
@@ -260,7 +259,7 @@ def test_withdrawal_is_rejected_if_consequences_changed_since_display(site, even
 @pytest.mark.variation
 def test_lost_commit_acknowledgement_reports_unknown_outcome_and_retry_gives_receipt(site, monkeypatch):
     client, path = site.client(site.member(0)), f"/rounds/{open_vote(site)}/sign"
-    fields, commit = hidden_fields(client.get(path).text) | APPROVE, db.transactions._commit
+    fields, commit = hidden_fields(client.get(path).text) | SIGN, db.transactions._commit
 
     def commit_then_disconnect(session):
         commit(session)

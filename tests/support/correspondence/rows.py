@@ -125,5 +125,5 @@ def publish(
     update(Issue, Issue.id == scenario.issue_id, state=state, published_at=published_at, end_reason=reason)
 
 
-def share_file(staff, entry_id, file, *, is_shared=True, text=""):
-    db.run(set_file_shared, staff, entry_id=entry_id, digest=file.digest, is_shared=is_shared, text=text)
+def share_file(staff, entry_id, file):
+    db.run(set_file_shared, staff, entry_id=entry_id, digest=file.digest, is_shared=True, text="")

@@ -1,5 +1,7 @@
 """Comment on the passages of a draft, and propose changes to them."""
 
+import sqlalchemy as sa
+
 from portal import db
 from portal.core.actor import Actor
 from portal.document import edits, plain_text
@@ -8,6 +10,7 @@ from portal.drafting.discussion import comments, policy, proposal_queries, propo
 from portal.drafting.models import ReadConfirmation
 from portal.drafting.visibility import Audience
 from tests.support.drafting.working_copy import edit_text, load_working_copy
+from tests.support.rows import execute
 
 
 def get_signatory(scenario, n=0):
@@ -18,13 +21,11 @@ def get_latest_revision(scenario):
     return db.read(service.get_letter, scenario.staff, letter_id=scenario.letter_id).latest
 
 
-def get_passage(scenario, language="en", section=1, n=0):
+def get_passage(scenario, language="en", section=1):
     """Return the location and text of a passage in the latest revision."""
-    document = db.read(
-        service.get_revision, scenario.staff, revision_id=get_latest_revision(scenario).id
-    ).document
+    document = db.fetch(service.load_revision, get_latest_revision(scenario).id).document
     section = document.sections[language][section]
-    return (section.id, section.blocks[n].id), section.blocks[n].text
+    return (section.id, section.blocks[0].id), section.blocks[0].text
 
 
 def post_comment(scenario, actor, text="Too strong.", **kw):
@@ -85,9 +86,5 @@ def list_proposals(scenario, actor=None):
 
 def store_read_confirmation(actor: Actor, revision_id: str) -> None:
     """Store that the actor confirmed reading the revision for their member."""
-    with db.transaction() as session:
-        session.add(
-            ReadConfirmation(
-                revision_id=revision_id, member_id=actor.member_id, person_id=actor.person_id, at=actor.at
-            )
-        )
+    reader = {"member_id": actor.member_id, "person_id": actor.person_id}
+    execute(sa.insert(ReadConfirmation).values(revision_id=revision_id, at=actor.at, **reader))

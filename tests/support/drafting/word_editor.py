@@ -40,8 +40,8 @@ def make_element(name, /, *inside, **attributes):
     return node
 
 
-def make_run(text, properties=None, name="t"):
-    node = make_element(name)
+def make_run(text, properties=None):
+    node = make_element("t")
     node.text = text
     node.set(SPACE, "preserve")
     return make_element("r", *([] if properties is None else [deepcopy(properties)]), node, rsidR="00A1B2C3")

@@ -19,10 +19,10 @@ FIRST_PAGE = 3
 """The object number of the upload's first page."""
 
 
-def make_upload(text=b"We agree.", tags=b"/StructTreeRoot 7 0 R", padding=b""):
+def make_upload(text=b"We agree.", tags=b"/StructTreeRoot 7 0 R"):
     """Write two pages without a library. Their image has no filter, and looks like a signature and an end."""
     content = b"/P <</MCID 0>> BDC BT /F 12 Tf 72 720 Td (%b) Tj ET EMC" % text
-    pixels = b"/ByteRange [0 1 2 3]\nxref\nstartxref\n9\n%%EOF\n%RenshoAppendedAt 9\n" + padding
+    pixels = b"/ByteRange [0 1 2 3]\nxref\nstartxref\n9\n%%EOF\n%RenshoAppendedAt 9\n"
     page = b"/Type/Page/Parent 2 0 R/MediaBox[0 0 595 842]"
     objects = [
         b"<</Type/Catalog/Pages 2 0 R/Names<</Dests<</Names[(a\\) 1 0 R)[3 0 R/Fit]]>>>>%b>>" % tags,

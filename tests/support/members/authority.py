@@ -38,9 +38,9 @@ def make_verified_claim(seat, manager, staff, **more):
     return verify_claim(staff, submit_claim(manager, seat, **more))
 
 
-def actor_for(person, *roles, member=None, at=AT):
+def actor_for(person, *roles, member=None):
     return make_actor(
-        *roles, person_id=person.id, person_name=person.name, member_id=member and member.id, at=at
+        *roles, person_id=person.id, person_name=person.name, member_id=member and member.id, at=AT
     )
 
 

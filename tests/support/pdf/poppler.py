@@ -10,10 +10,7 @@ from tests.support.programs import require_program
 
 def extract_pdf_text(pdf: bytes, *options: str) -> str:
     """Extract the text with poppler's pdftotext."""
-    result = subprocess.run(
-        [require_program("pdftotext"), *options, "-", "-"], input=pdf, capture_output=True, check=True
-    )
-    return result.stdout.decode("utf-8")
+    return subprocess.check_output([require_program("pdftotext"), *options, "-", "-"], input=pdf).decode()
 
 
 def extract_pdf_pages(pdf: bytes, *options: str) -> list[str]:

@@ -95,9 +95,9 @@ def confirm(scenario, correction, actor, *, accepted=None, window=WINDOW):
     )
 
 
-def amend(scenario, change=add_comma, actor=None):
+def amend(scenario, actor=None):
     """Propose and confirm a correction, then reload the scenario's round."""
-    amendment = confirm(scenario, propose(scenario, change), actor or add_second_staff_user())
+    amendment = confirm(scenario, propose(scenario), actor or add_second_staff_user())
     scenario.now()
     return amendment
 

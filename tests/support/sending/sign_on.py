@@ -17,12 +17,12 @@ from portal.notifications.inbox import read_inbox_message
 from portal.rehearsal import scenario
 from portal.sending.sign_on import queue, review
 from portal.sending.signers import Signer
-from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.models import SignOnRequest
 from tests.support.client import Browser, require_status
+from tests.support.issuing import countersign_round
 from tests.support.queued_mail import read_emails
 from tests.support.sessions import client_for
 from tests.support.signoffs.requests import dismiss_requests
@@ -91,8 +91,7 @@ class Desk:
         self.seal(app, self.round)
 
     def seal(self, app, view):
-        digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
-        db.run(countersign_letter, self.staff, round_id=view.id, **digests)
+        countersign_round(view, self.staff)
         scenario.seal_letter(self.staff, view.letter_id, app.extensions["rensho-installation"])
 
     def resend(self, *edits):

@@ -110,8 +110,8 @@ def request_signature(site, round_id, member, email=EMAIL, **details):
     )
 
 
-def set_invited(site, n=0):
-    update(Participation, Participation.member_id == site.scenario.member_ids[n], state="invited")
+def set_invited(site):
+    update(Participation, Participation.member_id == site.scenario.member_ids[0], state="invited")
 
 
 def dismiss_requests(session: Session, actor: Actor, *, round_id: str, member_id: str) -> None:

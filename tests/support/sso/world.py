@@ -10,7 +10,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Actor, StepUpProof, system_actor
+from portal.core.actor import Actor, StepUpProof
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.identity.models import SignInSession
@@ -28,8 +28,8 @@ from portal.identity.sso.login import (
 from portal.identity.sso.providers import SsoConfig
 from portal.lib.http_client import EgressPolicy
 from portal.members.invitations.answers import SsoRegistryAdapter
-from tests.support.actors import make_actor, make_anonymous_actor
-from tests.support.rows import insert, query_column
+from tests.support.actors import make_actor, make_anonymous_actor, system_now
+from tests.support.rows import insert, insert_row, query_column
 from tests.support.sso.mock_provider import (
     CLIENT,
     SECRET,
@@ -68,21 +68,16 @@ class SsoWorld:
         """Create the members, the users, the provider and Mina's link to it."""
         discovery._cache.clear()
         self.server.faults = ProviderFaults()
-        db.run(self._fill, system_actor(datetime.now(UTC)))
+        self.member = insert_row(
+            "member", id=new_id(), slug="mizuki", names={"en": "Mizuki Publishing Inc."}
+        )["id"]
+        self.other = insert_row("member", id=new_id(), slug="hoshi", names={"en": "Hoshi Music Inc."})["id"]
+        self.mina = db.run(self.person, system_now(), "mina@mizuki.example", self.member)
+        self.aya = db.run(self.person, system_now(), "aya@mizuki.example", self.member)
         self.provider = self.add_provider(self.member)
         db.run(self._link, make_anonymous_actor(), person_id=self.mina)
         self.before = count_sign_in_rows()
         return self
-
-    def _fill(self, session, actor) -> None:
-        self.member = insert(
-            session, "member", id=new_id(), slug="mizuki", names={"en": "Mizuki Publishing Inc."}
-        )["id"]
-        self.other = insert(session, "member", id=new_id(), slug="hoshi", names={"en": "Hoshi Music Inc."})[
-            "id"
-        ]
-        self.mina = self.person(session, actor, "mina@mizuki.example", self.member)
-        self.aya = self.person(session, actor, "aya@mizuki.example", self.member)
 
     @staticmethod
     def person(session, actor, email: str, *members: str | None) -> str:
@@ -116,24 +111,19 @@ class SsoWorld:
     def invite(self, email: str = "mina2@mizuki.example", *, member: str | None = "", **changes: Any) -> str:
         """Create an invitation and return its token hash."""
         token_hash = sha256(TOKEN.encode()).hexdigest()
-
-        def insert_invitation(session, actor):
-            insert(
-                session,
-                "invitation",
-                id=new_id(),
-                member_id=self.member if member == "" else member,
-                email=email,
-                email_key=email,
-                name="",
-                roles=["viewer"],
-                token_hash=token_hash,
-                by_staff=True,
-                language="en",
-                **{"state": "pending", "expires_at": actor.at + timedelta(days=1), **changes},
-            )
-
-        db.run(insert_invitation, make_anonymous_actor())
+        insert_row(
+            "invitation",
+            id=new_id(),
+            member_id=self.member if member == "" else member,
+            email=email,
+            email_key=email,
+            name="",
+            roles=["viewer"],
+            token_hash=token_hash,
+            by_staff=True,
+            language="en",
+            **{"state": "pending", "expires_at": datetime.now(UTC) + timedelta(days=1), **changes},
+        )
         self.before = count_sign_in_rows()
         return token_hash
 
