@@ -20,7 +20,7 @@ from tools import translations
 
 pytestmark = pytest.mark.integration
 
-COPIED = ("portal", "templates", "static", "migrations", "tests")
+COPIED = ("portal", "templates", "static", "migrations", "tests", "tools")
 
 
 def build_catalogue(code: str, only: tuple[str, ...] | None = None) -> Catalog:
