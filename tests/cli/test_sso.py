@@ -17,17 +17,19 @@ from tests.support.app import create_test_app
 from tests.support.rows import insert
 from tests.support.sso.mock_provider import ProviderFaults
 
+pytestmark = pytest.mark.app(base_url="http://localhost:8000")
+
 UNKNOWN_ID = "0" * 32
 
 
 @pytest.fixture
-def run_oidc(database, tmp_path, monkeypatch):
+def run_oidc(app, monkeypatch):
     """Return a function that runs ``portal oidc …`` and returns its exit status and output."""
     monkeypatch.setattr(
         db, "is_schema_behind", lambda _database: False
     )  # The schema was created from the models.
     monkeypatch.setenv("LC_ALL", "C.UTF-8")
-    runner = create_test_app(tmp_path, base_url="http://localhost:8000").test_cli_runner()
+    runner = app.test_cli_runner()
     row = member_row({"name_en": "Mizuki Music Inc.", "slug": "mizuki", "category": "music", "country": "JP"})
     db.run(create_member, system_now(), row=row)
 

@@ -25,7 +25,6 @@ from portal.letters.register.addenda import LetterAddenda, SignatoryStatus
 from portal.members.registry.logos import prepare_logo, set_member_logo
 from portal.rehearsal import scenario as steps
 from portal.signoffs.rounds.closing import close_round
-from tests.support.app import create_test_app
 from tests.support.disclosure import Campaign
 from tests.support.letters.issued import IssuedLetterFixture
 from tests.support.scenario import build_scenario
@@ -78,10 +77,9 @@ class LetterWithWorks(IssuedLetterFixture):
 
 
 @pytest.fixture
-def site(tmp_path, database, monkeypatch):
+def site(app, monkeypatch):
     """Return an anonymous visitor and the unpublished letter. Schedules are cached as if they were long."""
     monkeypatch.setattr(public_schedule, "_MAX_UNCACHED_WORKS", 0)
-    app = create_test_app(tmp_path)
     issued = LetterWithWorks(build_scenario(6, officers=1), app.extensions["rensho-installation"])
     return PublicReader(app.test_client(), issued.letter.reference, monkeypatch), issued
 

@@ -6,7 +6,6 @@ from base64 import urlsafe_b64encode
 from datetime import timedelta
 
 import pytest
-from flask import Flask
 from markupsafe import escape
 from werkzeug.test import EnvironBuilder, run_wsgi_app
 
@@ -22,7 +21,6 @@ from portal.web.context import current_actor
 from portal.web.jinja import filters
 from portal.web.parameters import get_upload_name
 from portal.works.fields import cell_parsers
-from tests.support.app import create_test_app
 from tests.support.client import get_token, hidden_fields, submit
 from tests.support.scenarios.voting_site import SIGN
 
@@ -30,11 +28,6 @@ pytestmark = pytest.mark.both_databases
 
 DEEPLY_NESTED = "[" * 5_000
 LONG_NUMBER = "9" * 5_000
-
-
-@pytest.fixture
-def portal_app(database, tmp_path) -> Flask:
-    return create_test_app(tmp_path / "data")
 
 
 @pytest.mark.parametrize(
@@ -91,25 +84,21 @@ def test_control_characters_are_removed_from_upload_file_names():
 
 @pytest.mark.variation
 @pytest.mark.parametrize("url", ["http://[::1", "http://[", "//[a", "https://a℀b.example/"])
-def test_page_loads_despite_a_malformed_referer_header(portal_app, url):
-    assert portal_app.test_client().get("/sign-in", headers={"Referer": url}).status_code == 200
+def test_page_loads_despite_a_malformed_referer_header(app, url):
+    assert app.test_client().get("/sign-in", headers={"Referer": url}).status_code == 200
 
 
 @pytest.mark.variation
-def test_api_rejects_deeply_nested_or_oversized_json(portal_app):
-    response = portal_app.test_client().post(
-        "/api/v1/verify", data=DEEPLY_NESTED, content_type="application/json"
-    )
+def test_api_rejects_deeply_nested_or_oversized_json(app):
+    response = app.test_client().post("/api/v1/verify", data=DEEPLY_NESTED, content_type="application/json")
     assert response.status_code == 400
-    response = portal_app.test_client().post(
-        "/api/v1/verify", data="[]" * 9_999, content_type="application/json"
-    )
+    response = app.test_client().post("/api/v1/verify", data="[]" * 9_999, content_type="application/json")
     assert response.status_code == 413
 
 
 @pytest.mark.variation
-def test_file_sent_for_a_text_field_is_rejected(portal_app):
-    client = portal_app.test_client()
+def test_file_sent_for_a_text_field_is_rejected(app):
+    client = app.test_client()
     fields = {
         "csrf_token": get_token(client, "/sign-in"),
         "email": (io.BytesIO(b"a@b.example"), "a.txt"),
@@ -120,16 +109,16 @@ def test_file_sent_for_a_text_field_is_rejected(portal_app):
 
 @pytest.mark.variation
 @pytest.mark.parametrize("text", [DEEPLY_NESTED, "7", '["email"]', '{"email": 7, "password": {}}'])
-def test_json_body_sent_to_a_form_is_rejected(portal_app, text):
-    client = portal_app.test_client()
+def test_json_body_sent_to_a_form_is_rejected(app, text):
+    client = app.test_client()
     headers = {"X-CSRFToken": get_token(client, "/sign-in")}
     response = client.post("/sign-in", data=text, content_type="application/json", headers=headers)
     assert response.status_code == 422
 
 
-def test_overlong_host_header_is_rejected(portal_app):
+def test_overlong_host_header_is_rejected(app):
     environ = EnvironBuilder("/?moved=1").get_environ() | {"HTTP_HOST": "a" * 300}
-    assert run_wsgi_app(portal_app, environ)[1].startswith("400")
+    assert run_wsgi_app(app, environ)[1].startswith("400")
 
 
 def test_non_ascii_import_table_and_signoff_without_form_key_are_rejected(site):
@@ -148,15 +137,15 @@ def test_non_ascii_import_table_and_signoff_without_form_key_are_rejected(site):
 @pytest.mark.parametrize(
     ("commits", "message"), [(False, "No changes were made"), (True, "Check whether your action took effect")]
 )
-def test_error_page_says_nothing_changed_only_if_nothing_was_committed(portal_app, commits, message):
+def test_error_page_says_nothing_changed_only_if_nothing_was_committed(app, commits, message):
     def failing_view():
         if commits:
             db.run(lambda _session, _actor: None, current_actor())
         raise RuntimeError
 
-    failing_view.access, portal_app.testing = "public", False
-    portal_app.add_url_rule("/breaks", view_func=failing_view)
-    assert message in portal_app.test_client().get("/breaks").text
+    failing_view.access, app.testing = "public", False
+    app.add_url_rule("/breaks", view_func=failing_view)
+    assert message in app.test_client().get("/breaks").text
 
 
 def test_whitespace_only_share_and_territory_cells_parse_as_empty():
@@ -165,11 +154,9 @@ def test_whitespace_only_share_and_territory_cells_parse_as_empty():
 
 
 @pytest.mark.parametrize("header_suffix", ["", '; filename="a.txt"'])
-def test_multipart_part_without_a_name_is_rejected(portal_app, header_suffix):
+def test_multipart_part_without_a_name_is_rejected(app, header_suffix):
     body = f"--x\r\nContent-Disposition: form-data{header_suffix}\r\n\r\nsomething\r\n--x--\r\n"
-    response = portal_app.test_client().post(
-        "/sign-in", data=body, content_type="multipart/form-data; boundary=x"
-    )
+    response = app.test_client().post("/sign-in", data=body, content_type="multipart/form-data; boundary=x")
     assert response.status_code == 400
 
 

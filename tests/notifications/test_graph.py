@@ -31,11 +31,11 @@ from portal.notifications.queue_status import get_queue_status
 from portal.ops import alerts, jobs
 from portal.ops.monitoring import checks
 from portal.ops.settings import store
-from tests.support.app import create_test_app
-from tests.support.databases import stamp_revision
 from tests.support.factories import ASSOCIATION, add_staff
 from tests.support.microsoft import use_microsoft
 from tests.support.queued_mail import list_message_rows
+
+pytestmark = pytest.mark.app(migrated=True)
 
 CALLBACK = "https://portal.example/callback"
 VERIFIER = "v" * 50
@@ -55,9 +55,8 @@ def microsoft(monkeypatch):
 
 
 @pytest.fixture
-def installation(tmp_path, sqlite_database, microsoft):
-    stamp_revision(sqlite_database)
-    installation = create_test_app(tmp_path).extensions["rensho-installation"]
+def installation(app, sqlite_database, microsoft):
+    installation = app.extensions["rensho-installation"]
     save(installation, microsoft.connected_settings())
     return installation
 

@@ -18,10 +18,10 @@ from portal.members.seats.service import add_seat
 from portal.ops import alerts, jobs
 from portal.ops.monitoring import checks
 from portal.ops.system.records import Operation, save_record
-from tests.support.app import create_test_app
-from tests.support.databases import stamp_revision
 from tests.support.queued_mail import list_mail
 from tests.support.sessions import client_for
+
+pytestmark = pytest.mark.app(migrated=True)
 
 UNSAVED = "in no downloaded backup"
 DOWNLOAD = {"missing": 0, "has_keys": True}
@@ -32,11 +32,10 @@ def after(days):
 
 
 @pytest.fixture
-def association_app(tmp_path, sqlite_database):
-    stamp_revision(sqlite_database)
+def association_app(app, sqlite_database):
     details = {"names": {"en": "Association"}, "address": {}, "contact": "office@fca.example"}
     db.run(set_association, after(-2), code="FCA", **details)
-    return create_test_app(tmp_path)
+    return app
 
 
 @pytest.fixture

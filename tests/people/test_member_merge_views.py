@@ -9,29 +9,23 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.identity.people.service import create_person
-from portal.members.registry.service import set_association
 from portal.members.seats.service import add_seat
-from tests.support.app import create_test_app
-from tests.support.factories import ASSOCIATION, PASSWORD, make_member
+from tests.support.factories import (
+    PASSWORD,
+    create_association,
+    give_seat,
+    make_account,
+    make_member,
+)
 from tests.support.sessions import AccountBrowser, restore_step_up
 
 pytestmark = pytest.mark.usefixtures("inbox")
 
 
 @pytest.fixture
-def staffed_app(database, tmp_path):
-    actor = system_actor(datetime.now(UTC))
-    app = create_test_app(tmp_path)
-    db.run(set_association, actor, **ASSOCIATION)
-    person = db.run(
-        create_person,
-        actor,
-        email="sakura@alliance.example",
-        name="雲野 さくら",
-        language="en",
-        password=PASSWORD,
-    )
-    db.run(add_seat, actor, person_id=person.id, member_id=None, roles=[Role.case_manager])
+def staffed_app(app):
+    create_association()
+    give_seat(make_account("sakura@alliance.example", "雲野 さくら"), None, Role.case_manager)
     return app
 
 

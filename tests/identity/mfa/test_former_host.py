@@ -24,7 +24,6 @@ from portal.members.seats.service import add_seat
 from portal.notifications import mailer
 from tests.identity.mfa.authenticator import SoftwareAuthenticator
 from tests.support.actors import make_actor
-from tests.support.app import create_test_app
 from tests.support.sessions import AccountBrowser, restore_step_up
 
 pytestmark = pytest.mark.both_databases
@@ -35,8 +34,8 @@ EXPLANATION = f"Your passkey was created for {OLD_HOST} and does not work at thi
 
 
 @pytest.fixture
-def browser(database, tmp_path):
-    return AccountBrowser(create_test_app(tmp_path))
+def browser(app):
+    return AccountBrowser(app)
 
 
 @pytest.fixture

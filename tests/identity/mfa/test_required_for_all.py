@@ -11,7 +11,6 @@ from portal.identity.people.service import create_person
 from portal.members.registry.service import create_member, find_association, set_association
 from portal.members.registry.validation import member_row
 from portal.members.seats.service import add_seat, end_seat
-from tests.support.app import create_test_app
 from tests.support.factories import ASSOCIATION, PASSWORD
 from tests.support.sessions import AccountBrowser, client_for
 
@@ -32,8 +31,7 @@ def require_second_factor(required: bool) -> None:
 
 
 @pytest.fixture
-def viewer_app(database, tmp_path):
-    application = create_test_app(tmp_path)
+def viewer_app(app):
     require_second_factor(False)
     row = member_row({"name_en": "Mizuki Music Inc.", "category": "music", "country": "JP"})
     member = db.run(create_member, make_system_actor(), row=row)
@@ -41,8 +39,8 @@ def viewer_app(database, tmp_path):
         create_person, make_system_actor(), email=EMAIL, name="Aya", language="en", password=PASSWORD
     )
     seat_fields = {"person_id": person.id, "member_id": member.id, "roles": [Role.viewer]}
-    application.seat = db.run(add_seat, make_system_actor(), **seat_fields)
-    return application
+    app.seat = db.run(add_seat, make_system_actor(), **seat_fields)
+    return app
 
 
 @pytest.fixture

@@ -17,7 +17,6 @@ from portal.members.seats.service import add_seat
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from tests.support.actors import make_actor
-from tests.support.app import create_test_app
 from tests.support.factories import PASSWORD
 from tests.support.sessions import AccountBrowser
 
@@ -38,8 +37,8 @@ def person(database):
 
 
 @pytest.fixture
-def browser(person, tmp_path):
-    return AccountBrowser(create_test_app(tmp_path))
+def browser(app, person):
+    return AccountBrowser(app)
 
 
 @pytest.fixture

@@ -9,33 +9,15 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.identity.models import SignInSession
-from portal.identity.people.service import create_person
-from portal.members.seats.service import add_seat
 from tests.identity.accounts import NEW_PASSWORD
-from tests.support.app import create_test_app
-from tests.support.factories import PASSWORD
+from tests.support.factories import PASSWORD, give_seat, make_person
 from tests.support.sessions import AccountBrowser
 
 
 @pytest.fixture
-def staffed_app(database, tmp_path):
-    actor = system_actor(datetime.now(UTC))
-    person = db.run(
-        create_person,
-        actor,
-        email="aya@mizuki.example",
-        name="水城 彩",
-        language="ja",
-        password=PASSWORD,
-    )
-    db.run(
-        add_seat,
-        actor,
-        person_id=person.id,
-        member_id=None,
-        roles=[Role.administrator, Role.case_manager],
-    )
-    return create_test_app(tmp_path)
+def staffed_app(app):
+    give_seat(make_person(password=PASSWORD), None, Role.administrator, Role.case_manager)
+    return app
 
 
 @pytest.fixture

@@ -21,6 +21,8 @@ from tests.support.factories import make_account
 from tests.support.sessions import AccountBrowser
 from tests.support.worker import run_worker
 
+pytestmark = pytest.mark.app(trusted_proxies=1)
+
 EMAIL = "aya@mizuki.example"
 TOKEN = "pQ7-token_that_lets_somebody_in_0123456789abcdef"
 PRIVATE_VALUES = {
@@ -56,11 +58,10 @@ def capture_log(monkeypatch, tmp_path):
 
 
 @pytest.fixture
-def proxied_app(database, tmp_path):
+def proxied_app(app):
     make_account(EMAIL, "水城 彩")
-    application = create_test_app(tmp_path, trusted_proxies=1)
-    application.testing = False  # Handle and log errors as in production.
-    return application
+    app.testing = False  # Handle and log errors as in production.
+    return app
 
 
 def parse_events(stream, kind=None) -> list[dict]:

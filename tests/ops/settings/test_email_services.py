@@ -22,7 +22,6 @@ from portal.ops.settings.microsoft import service
 from portal.ops.settings.store import Section
 from portal.ops.system.records import get_records
 from tests.support.actors import system_now
-from tests.support.app import create_test_app
 from tests.support.client import read_form
 from tests.support.factories import PASSWORD, add_staff, create_association
 from tests.support.microsoft import use_microsoft
@@ -30,6 +29,8 @@ from tests.support.notifications.relay import MailServer, running_mail_server
 from tests.support.ops.settings_pages import sign_in_as_administrator
 from tests.support.servers import free_port
 from tests.support.sessions import AccountBrowser, restore_step_up
+
+pytestmark = pytest.mark.app(trusted_proxies=1, private_servers=True)
 
 ADMIN = "hana@alliance.example"
 PAGE = "/settings/email"
@@ -40,10 +41,10 @@ EXPIRED = "This sign-in has expired"
 
 
 @pytest.fixture
-def staffed_app(sqlite_database, tmp_path):
+def staffed_app(app, sqlite_database):
     create_association(language="en", settings={"assurance": "standard"})
     add_staff(ADMIN, Role.administrator, Role.case_manager, password=PASSWORD)
-    return create_test_app(tmp_path, trusted_proxies=1, private_servers=True)
+    return app
 
 
 @pytest.fixture
