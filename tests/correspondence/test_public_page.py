@@ -58,7 +58,7 @@ class LetterWithWorks(IssuedLetterFixture):
         )
         self.letter = self.issue_with(0, 1, 2, 3, 4)
 
-    def pass_vote(self, *numbers: int) -> None:
+    def carry(self, *numbers: int) -> None:
         scenario, files = self.scenario, self.installation.files
         scenario.open("1")
         for number in numbers:
@@ -73,7 +73,6 @@ class LetterWithWorks(IssuedLetterFixture):
             steps.submit_works_file(actor, scenario.campaign_id, works, "works.csv")
             steps.approve_round(actor, scenario.round.id, naming=naming, listing=listing)
         scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
-        scenario.countersign()
 
 
 @pytest.fixture

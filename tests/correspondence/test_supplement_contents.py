@@ -24,10 +24,9 @@ pytestmark = pytest.mark.integration
 class PublicLetter(IssuedLetterFixture):
     """A letter whose signers all agree to public naming and listing."""
 
-    def pass_vote(self, *members):
+    def carry(self, *members):
         self.scenario.open("1")
         self.scenario.carry(*members)
-        self.scenario.countersign()
 
     def read_pdf(self, issue):
         pdf = self.installation.files.get(issue.editions[1].file_digest)

@@ -104,7 +104,8 @@ class IssuedLetterFixture:
         self.letter = self.issue_with(0, 1, 2)
         self.round = self.scenario.round
 
-    def _carry(self, *members: int) -> None:
+    def carry(self, *members: int) -> None:
+        """Open a round, sign for these members and close it. A subclass may sign with other consents."""
         scenario = self.scenario
         scenario.open("1")
         for member in members:
@@ -114,12 +115,12 @@ class IssuedLetterFixture:
         scenario.close()
 
     def pass_vote(self, *members: int) -> None:
-        self._carry(*members)
+        self.carry(*members)
         self.scenario.countersign()
 
     def issue_with(self, *members: int) -> IssueView:
         """Have these members approve the scenario's current letter, then seal it."""
-        self._carry(*members)
+        self.carry(*members)
         return self.scenario.issue(self.installation)
 
     def run(self, use_case, actor: Actor | None = None, **arguments):
