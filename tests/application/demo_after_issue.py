@@ -54,8 +54,7 @@ def approve_and_countersign() -> tuple[str, list[Actor]]:
     signers = list(_signatories())
     for actor in signers:
         if not db.fetch(get_verdict, round_id, actor.at).reached:
-            with suppress(PortalError):  # Not on the roll, or has not submitted its works.
-                scenario.approve_round(actor, round_id)
+            _approve(actor, round_id)
     round_ = db.fetch(get_round_unchecked, round_id)
     close_and_countersign(round_, _staff(Role.case_manager), _staff(Role.officer))
     return round_.letter_id, signers
@@ -72,6 +71,11 @@ def _staff(role: Role) -> Actor:
     """Return an actor for the staff user with *role* who has the fewest other roles."""
     seats = db.fetch(list_active_seats, None, role)
     return scenario.actor_for_seat(min(seats, key=lambda seat: len(seat.roles)), datetime.now(UTC))
+
+
+def _approve(actor: Actor, round_id: str) -> None:
+    with suppress(PortalError):  # Not on the roll, or has not submitted its works.
+        scenario.approve_round(actor, round_id)
 
 
 def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
