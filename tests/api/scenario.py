@@ -64,10 +64,10 @@ def operation_path(operation: Operation) -> str:
     )
 
 
-def create_user(*roles: Role) -> Actor:
-    """Create another staff user, by default a case manager, and return their actor."""
+def create_user(*roles: Role, member_id: str | None = None) -> Actor:
+    """Create a user of *member_id* or of the staff, by default a case manager, and return their actor."""
     seat = add_seated_user(
-        system_now(), None, roles or [Role.case_manager], f"{new_id()}@alliance.example", "霧島 光"
+        system_now(), member_id, roles or [Role.case_manager], f"{new_id()}@alliance.example", "霧島 光"
     )
     return scenario.actor_for_seat(seat, datetime.now(UTC))
 
