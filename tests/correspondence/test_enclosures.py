@@ -346,6 +346,30 @@ def test_shared_later_enclosure_asks_before_it_goes_with_the_public_edition(offi
     assert (asked.status_code, "has signed." in asked.text) == (422, True)
 
 
+def test_recipient_only_enclosure_needs_confirmation_for_a_new_address(issued_by_link):
+    issued, installation = issued_by_link, issued_by_link.app.extensions["rensho-installation"]
+    data = b"%PDF-1.4 added after issue"
+    later = db.run(
+        evidence.add_exhibit,
+        issued.scenario.staff,
+        campaign_id=issued.issue.campaign_id,
+        title={"en": "Figures"},
+        captured_at=None,
+        data=data,
+        file_name="figures.pdf",
+        files=installation.files,
+        addressee_only=True,
+        enclosure=EnclosedPdf(data),
+    )
+    send = partial(issued.run, letter_email.send_letter, installation=installation)
+    send(email=LetterEmail(to=[TO]))
+    unconfirmed = LetterEmail(to=[CC], new_readers=[])
+    with pytest.raises(ValidationError) as caught:
+        send(email=replace(unconfirmed, exhibits=[later.number]), again=True)
+    assert [problem.where for problem in caught.value.problems] == ["new_readers"]
+    assert send(email=unconfirmed, again=True)
+
+
 def test_copy_gets_no_later_enclosure(office):
     later = add_enclosure(office, "More figures.")
     office.send()

@@ -20,6 +20,8 @@ from portal.correspondence.signatory_email import (
     preview_message,
     send_message,
 )
+from portal.document.document import Block, BlockKind
+from portal.document.plain_text import append_to_body
 from portal.drafting.imports.reader import import_text
 from portal.letters import service as letters
 from portal.members.registry.membership import set_has_left
@@ -208,6 +210,18 @@ def test_withheld_name_stops_the_message_until_staff_keep_it(issued):
     assert not list_mail(TEMPLATE)
     kept = frozenset(problem.digest for problem in caught.value.problems)
     assert send(replace(staff, is_interactive=True, kept_passages=kept), letter_id, texts) == 3
+
+
+def test_withheld_name_quoted_from_an_unissued_letter_stops_only_a_message_to_supporters(scenario):
+    sentence = "Company 1, Inc. first reported these copies to the association in May."
+    block = Block("", BlockKind.paragraph, sentence)
+    scenario.publish(change=lambda code, text: append_to_body(text, block, code))
+    scenario.open()
+    scenario.sign(1, consents={**CONSENTS, "naming": "unnamed", "listing": "withheld"})
+    staff = replace(scenario.staff, is_interactive=True)
+    with pytest.raises(UnconfirmedPassagesError):
+        send(staff, scenario.letter_id, {"en": sentence}, to_supporters=True)
+    assert send(staff, scenario.letter_id, {"en": sentence}) == 1
 
 
 @pytest.mark.variation

@@ -7,6 +7,7 @@ import pytest
 from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError
 from portal.core.ids import new_id
+from portal.identity.people.service import edit_account
 from portal.signoffs.answers.service import withdraw_signoff
 from portal.signoffs.countersigning.service import countersign_letter, return_letter_to_drafting
 from portal.signoffs.models import Visibility
@@ -89,6 +90,16 @@ def test_strict_round_takes_no_supporter_or_unverified_name_after_the_level_is_l
     rename_signer(scenario, 0, "Samuel Reed")
     with pytest.raises(Forbidden, match="verify your new name"):
         scenario.sign(0)
+
+
+@STRICT
+def test_renamed_officer_cannot_countersign_a_strict_round_after_the_level_is_lowered(scenario):
+    scenario.open()
+    scenario.carry()
+    configure(assurance="standard")
+    db.run(edit_account, scenario.officers[0], name="Samuel Reed", language="en")
+    with pytest.raises(Forbidden, match="verify your new name"):
+        scenario.countersign(0)
 
 
 def test_sign_on_answer_cannot_override_a_member_a_new_text_or_the_two_person_rule(scenario):

@@ -10,6 +10,7 @@ from PIL import Image
 from portal import db
 from portal.audit import log
 from portal.audit.keys import load_or_make_signer
+from portal.campaigns.participation import ensure_joined
 from portal.core.actor import system_actor
 from portal.core.errors import ValidationError
 from portal.document.document import Block, BlockKind, BodyImage
@@ -24,7 +25,10 @@ from tests.support.app import client_of
 from tests.support.drafting.letters import list_image_urls
 from tests.support.images import make_image
 from tests.support.pdf.poppler import extract_pdf_text
+from tests.support.scenario import create_test_campaign
 from tests.support.scenarios.shared_draft import get_form_fields, get_saved_texts
+from tests.support.sessions import client_with
+from tests.support.signoffs.requests import open_vote, send_request, start_code_session
 
 pytestmark = pytest.mark.scenario(count=2, stub_lists=False)
 
@@ -89,7 +93,6 @@ def test_text_cannot_use_another_stored_file_or_misstate_an_image(app, scenario)
     assert client_of(app, scenario.staff).get(f"/drafts/image?of={file}").status_code == 404
 
 
-@pytest.mark.integration
 def test_image_is_served_to_participants_only_once_it_is_in_a_revision(app, scenario):
     body_image, (member, former) = store(app, scenario, "navy"), scenario.signatories.values()
     leave = sa.text("UPDATE participation SET state = 'left' WHERE member_id = :id")
@@ -102,6 +105,18 @@ def test_image_is_served_to_participants_only_once_it_is_in_a_revision(app, scen
     assert list_statuses() == [200, 404, 404, 303]
     scenario.publish(change=with_image(body_image))
     assert list_statuses() == [200, 200, 404, 303]
+
+
+def test_code_session_gets_no_image_of_the_companys_other_case(app, scenario):
+    own, other = store(app, scenario, "navy"), store(app, scenario, "teal")
+    scenario.publish(change=with_image(own))
+    client = client_with(app, start_code_session(send_request(open_vote(scenario))))
+    scenario.campaign_id, scenario.letter_id = db.run(
+        create_test_campaign, scenario.staff, member_ids=scenario.member_ids
+    )
+    db.run(ensure_joined, scenario.staff, scenario.campaign_id, scenario.member_ids[0])
+    scenario.publish(change=with_image(other))
+    assert [client.get(f"/drafts/image?of={one.file}").status_code for one in (own, other)] == [200, 404]
 
 
 @pytest.mark.integration

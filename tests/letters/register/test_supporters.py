@@ -104,7 +104,6 @@ def test_supporter_is_emailed_unless_it_withdrew_before_numbering(signed):
     assert emails == {"tide@guild.example", "quiet@guild.example"}
 
 
-@pytest.mark.integration
 def test_register_reports_a_supporters_withdrawal_and_name_removal(signed):
     issued, actors = signed
     issued.run(letters.publish_issue)

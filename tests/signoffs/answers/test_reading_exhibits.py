@@ -15,7 +15,6 @@ from tests.support.rows import execute
 from tests.support.scenarios.office import circulate
 from tests.support.sending.link_visitor import LinkVisitor
 
-pytestmark = pytest.mark.integration
 STAGES = ["signing", pytest.param("comments", marks=pytest.mark.variation)]
 
 
@@ -62,6 +61,7 @@ def read_files(visitor):
     return files
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("stage", STAGES)
 def test_link_opens_an_enclosure_and_other_files_need_only_the_code(app, case, stage):
     send(case, stage)
@@ -73,6 +73,7 @@ def test_link_opens_an_enclosure_and_other_files_need_only_the_code(app, case, s
     assert case.column("SELECT DISTINCT state FROM participation") == ["invited"]
 
 
+@pytest.mark.integration
 def test_removing_or_hiding_an_exhibit_closes_its_file(app, case):
     case.send()
     db.run(evidence.remove_exhibit, case.staff, exhibit_id=f"{1:032}")
@@ -94,7 +95,6 @@ def test_link_loses_an_enclosure_that_is_restricted_after_sending(app, case, cha
     assert read_files(LinkVisitor(app)) == []
 
 
-@pytest.mark.variation
 def test_company_that_has_left_opens_no_more_than_a_link(app, case):
     case.send()
     jane = LinkVisitor(app).start_session()
@@ -102,6 +102,7 @@ def test_company_that_has_left_opens_no_more_than_a_link(app, case):
     assert read_files(jane) == ["survey"]
 
 
+@pytest.mark.integration
 def test_status_offers_to_send_an_exhibit_that_was_added_during_signing(app, letter):
     first, staff = letter.send(), client_of(app, letter.staff)
     assert "Send the current exhibits" not in staff.get(f"/rounds/{first.id}").text

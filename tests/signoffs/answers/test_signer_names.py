@@ -7,6 +7,7 @@ import pytest
 
 from portal import db
 from portal.core.errors import StaleDataError
+from portal.core.permissions import Role
 from portal.members.registry.service import edit_member
 from portal.members.registry.validation import MemberRow
 from portal.signoffs.requests.links import _name_signers
@@ -14,6 +15,7 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.requests.stage import build_round_stage
 from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
+from tests.support.factories import give_seat, make_person
 from tests.support.queued_mail import read_mail
 from tests.support.scenarios.office import JANE, revise
 from tests.support.scenarios.signer_names import ANSWER, SignerNames
@@ -135,6 +137,15 @@ def test_name_that_staff_correct_applies_once_the_signer_confirms_it(app, case):
         NEW,
     )
     assert (case.list_receipts(), case.list_warnings()) == (receipts, [])
+
+
+def test_colleague_is_not_asked_to_confirm_the_signers_corrected_name(app, case):
+    signer = case.sign()
+    case.correct(NEW)
+    colleague = make_person("tom@acme.example", "Tom Ash", language="en")
+    seat = give_seat(colleague, case.get_member(), Role.signatory, authority="Director")
+    clients = signer.client, client_for(app, colleague.id, seat.id)
+    assert [client.get(case.name_path).status_code for client in clients] == [200, 303]
 
 
 def test_name_is_corrected_from_the_row_on_status_and_staff_learn_what_follows(app, office, case):
