@@ -90,3 +90,10 @@ def test_sent_draft_records_each_languages_readers_but_no_postal_address():
     blocks = omit_addresses(ADDRESSEE)["blocks"]
     assert blocks["en"]["lines"] == ["Jane Holloway", "Port Authority", "", "River Board"]
     assert blocks["ja"]["cc"] == ["渡船協議会"]
+
+
+@pytest.mark.parametrize("name", ["Cloud Labs Holdings", "Ministry of Culture"])
+def test_new_recipient_does_not_inherit_the_email_address(name):
+    previous = {"names": {"en": "Cloud Labs"}, "address": {"en": []}, "email": "legal@cloud.example"}
+    changed = remove_carried_over(previous | {"names": {"en": name}}, previous, with_lists=False)
+    assert not changed.get("email")

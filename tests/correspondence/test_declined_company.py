@@ -172,7 +172,6 @@ def can_see(issued, member, exhibit):
     return exhibit.id in [entry.id for entry in exhibits]
 
 
-@pytest.mark.variation
 def test_exhibit_that_is_edited_later_is_hidden_from_a_company_that_declined(issued):
     scenario, exhibit = issued.scenario, add_exhibit(issued, hours=-1)
     decline(issued)

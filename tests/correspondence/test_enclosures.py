@@ -27,6 +27,7 @@ from portal.evidence import offers
 from portal.evidence import service as evidence
 from portal.evidence.enclosures import EnclosedPdf
 from portal.letters.record.schema import EditionKind
+from portal.letters.supplements import withdraw_name
 from portal.notifications.delivery import deliver_due
 from portal.notifications.models import Message
 from portal.ops.settings import store
@@ -367,7 +368,21 @@ def test_recipient_only_enclosure_needs_confirmation_for_a_new_address(issued_by
     with pytest.raises(ValidationError) as caught:
         send(email=replace(unconfirmed, exhibits=[later.number]), again=True)
     assert [problem.where for problem in caught.value.problems] == ["new_readers"]
+    with pytest.raises(ValidationError) as caught:
+        send(email=replace(unconfirmed, exhibits=[later.number], edition=EditionKind.public), again=True)
+    assert [problem.where for problem in caught.value.problems] == ["exhibits"]
     assert send(email=unconfirmed, again=True)
+
+
+def test_removed_name_needs_confirmation_for_a_new_address(issued_by_link):
+    issued, installation = issued_by_link, issued_by_link.app.extensions["rensho-installation"]
+    send = partial(issued.run, letter_email.send_letter, installation=installation)
+    send(email=LetterEmail(to=[TO]))
+    signer = issued.scenario.signatories[issued.scenario.member_ids[0]]
+    db.run(withdraw_name, signer, issue_id=issued.issue.id)
+    with pytest.raises(ValidationError) as caught:
+        send(email=LetterEmail(to=[CC], new_readers=[]), again=True)
+    assert [problem.where for problem in caught.value.problems] == ["new_readers"]
 
 
 def test_copy_gets_no_later_enclosure(office):

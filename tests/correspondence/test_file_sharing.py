@@ -152,7 +152,6 @@ def test_upload_survives_the_question(replies):
     assert replies.download() == [SECRET]
 
 
-@pytest.mark.integration
 def test_text_is_extracted_from_a_pdf_but_not_from_an_unreadable_file():
     canvas = Canvas(pdf := io.BytesIO())
     canvas.drawString(72, 720, SECRET.decode())

@@ -3,25 +3,32 @@
 from dataclasses import replace
 from datetime import date, timedelta
 from functools import partial
+from types import SimpleNamespace
 
 import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.campaigns.models import Participation
+from portal.audit import recovery
+from portal.campaigns.models import Campaign, Participation
 from portal.campaigns.participation import end_participation
+from portal.campaigns.service import load_campaign
 from portal.core.actor import RequestGrant, system_actor
-from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
+from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.correspondence import letter_email, service
+from portal.correspondence.dto import ManualDelivery
+from portal.correspondence.email_draft import build_draft
 from portal.correspondence.escalation import documents, mandates
 from portal.correspondence.escalation.press import build_press_kit
 from portal.correspondence.escalation.service import build_escalation_draft, start_follow_up_letter
 from portal.correspondence.inquiries import get_inquiry, raise_inquiry
+from portal.correspondence.models import DeliveryChannel
 from portal.letters import embargo, press_text, supplements
 from portal.letters import service as letters
 from portal.letters.bundles.tasks import enqueue_bundle
+from portal.letters.preflight.publication import digest_warning, find_publication_warning
 from portal.members.seats.authority import EvidenceUpload
 from portal.members.seats.service import end_seat, list_active_seats
 from portal.notifications import outbox
@@ -34,10 +41,12 @@ from portal.signoffs.rounds.deferral import DeferredSignoff
 from portal.signoffs.rounds.opening import add_to_roll
 from portal.signoffs.signed_works.typed_questions import TypedWorks
 from tests.support.arguments import make_offline_entry
+from tests.support.images import make_image
 from tests.support.installations import MemoryFileStore
 from tests.support.members.authority import PDF
 from tests.support.queued_mail import list_mail
 from tests.support.refusals import find_unrefused
+from tests.support.rows import update
 from tests.support.scenario import CONSENTS
 
 EMAIL = letter_email.LetterEmail(to=["legal@recipient.example"])
@@ -227,3 +236,81 @@ def test_link_for_the_works_list_does_not_open_the_companys_inquiry(issued):
     )
     with pytest.raises(NotFound):
         db.read(get_inquiry, replace(signer, person_id=new_id(), grant=grant), inquiry_id=inquiry.id)
+
+
+def test_staff_cannot_raise_an_inquiry_for_a_company_that_did_not_sign(issued):
+    inquiry = {"campaign_id": issued.letter.campaign_id, "text": "Ours."}
+    with pytest.raises(ValidationError) as error:
+        db.run(raise_inquiry, issued.scenario.staff, member_id=issued.member(3).member_id, **inquiry)
+    assert [problem.where for problem in error.value.problems] == ["member"]
+
+
+def test_delivery_that_names_a_confidential_signer_is_blank_for_other_companies(issued):
+    address = "Counsel, care of Company 1, Inc."
+    sent = ManualDelivery(channel=DeliveryChannel.post, to_text=address, at=issued.scenario.staff.at)
+    key = issued.run(service.record_delivery, sent=sent).id
+    views = [db.read(service.get_delivery, issued.member(member), delivery_id=key) for member in (0, 1)]
+    assert [view.to_text for view in views] == ["", address]
+
+
+def test_public_page_serves_no_stored_image_that_the_letter_does_not_show(app_and_letter):
+    app, issued = app_and_letter
+    issued.run(letters.publish_issue)
+    digest, path = issued.installation.files.put(make_image()), f"/letters/{issued.letter.reference}"
+    responses = [app.test_client().get(f"{path}/{name}?of={digest}") for name in ("image", "logo.png")]
+    assert [response.status_code for response in responses] == [404, 404]
+
+
+def test_restored_letter_is_published_only_after_confirmation(issued, monkeypatch):
+    restored = SimpleNamespace(at=issued.letter.reserved_at + timedelta(hours=1))
+    monkeypatch.setattr(recovery, "list_recoveries", lambda _session: [restored])
+    with pytest.raises(Conflict, match="restored from a backup"):
+        issued.run(letters.publish_issue)
+
+
+def test_only_the_warning_that_was_shown_confirms_publication(issued):
+    issued.run(supplements.withdraw_name, issued.member(0))
+    shown = digest_warning(db.fetch(find_publication_warning, issued.letter.id))
+    issued.run(supplements.withdraw_name, issued.member(2))
+    with pytest.raises(Conflict, match="Company 2"):
+        issued.run(letters.publish_issue, confirmed=shown)
+
+
+def test_address_of_another_organization_is_not_proposed(issued):
+    def store(**changes):
+        update(Campaign, addressee=db.fetch(load_campaign, issued.letter.campaign_id).addressee | changes)
+
+    def propose(issue):
+        return issued.run(build_draft, issue_id=issue.id, installation=issued.installation).to
+
+    store(email=EMAIL.to[0])
+    assert propose(issued.letter) == EMAIL.to
+    other = issued.issue_follow_up(
+        edit=partial(store, names={"en": "Other Labs"}, email="desk@other.example")
+    )
+    assert propose(issued.letter) == []
+    issued.run(letter_email.send_letter, email=EMAIL, installation=issued.installation)
+    assert propose(other) == ["desk@other.example"]
+
+
+def test_restored_letter_is_numbered_only_after_confirmation(issued, monkeypatch):
+    issued.start_supplement()
+    issued.pass_vote(3)
+    restored = SimpleNamespace(at=issued.scenario.staff.at)
+    monkeypatch.setattr(recovery, "find_recovery_since", lambda _session, _since: restored)
+    monkeypatch.setattr(type(issued.installation.log_key), "series", "R1")
+    with pytest.raises(StaleDataError, match="restored from a backup"):
+        reserve(issued)
+
+
+def test_supporter_that_signed_twice_from_one_address_blocks_the_issue(issued):
+    scenario = issued.scenario
+    issued.start_supplement()
+    scenario.open("1")
+    scenario.sign(3, consents={**CONSENTS, "listing": "withheld"})
+    for name in ("Nova", "Nova, Inc."):
+        scenario.support(name, email="camille@nova.example")
+    scenario.close()
+    scenario.countersign()
+    with pytest.raises(Conflict, match="signed twice"):
+        reserve(issued)

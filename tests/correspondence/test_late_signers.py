@@ -175,7 +175,6 @@ def test_company_that_declined_in_an_earlier_round_is_not_suggested(app, make_sc
     assert list_roll(issued) == ["Company 2, Inc."]
 
 
-@pytest.mark.integration
 def test_staff_are_told_of_a_supplement_that_is_held_back_for_a_name_withheld_elsewhere(issued):
     scenario = issued.scenario
     add_signers(issued)

@@ -159,7 +159,7 @@ def test_subject_is_checked_for_each_reader_and_never_replaced(desk):
 
 @pytest.mark.parametrize(
     ("query", "field"),
-    [("", "copy_note"), pytest.param("?edition=public", "note", marks=pytest.mark.variation)],
+    [("", "copy_note"), ("?edition=public", "note")],
 )
 def test_secret_in_a_note_for_the_public_edition_must_be_kept(desk, query, field):
     (form,) = lxml.html.fromstring(desk.client.get(desk.form + query).text).xpath("//main//form")

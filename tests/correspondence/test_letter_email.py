@@ -471,7 +471,6 @@ def test_correction_of_a_further_email_is_a_further_email(office):
     assert ([one.is_further for one in letter.deliveries], letter.failures) == ([False, True, True], ())
 
 
-@pytest.mark.integration
 def test_copy_omits_an_unpublished_supplement_as_its_note_says(office):
     office.issued.issue_supplement(3)
     office.issued.run(supplements.withdraw_name, office.issued.member(0))
@@ -502,7 +501,6 @@ def test_new_reader_of_the_recipient_edition_is_confirmed_and_gets_the_typed_not
     assert {one.cover_note for one in sent} == {"As you asked."}
 
 
-@pytest.mark.variation
 def test_only_addresses_with_the_recipient_edition_are_proposed_if_editions_differ(office):
     docket = "docket@recipient.example"
     office.send(TO, docket)

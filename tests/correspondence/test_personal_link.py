@@ -219,7 +219,6 @@ def test_late_signers_and_merged_records_are_signatories(issued):
     assert db.read(mandates.get_mandate_time, issued.member(5), **case) is not None
 
 
-@pytest.mark.integration
 def test_staff_record_outside_opinion_but_cannot_overrule_counsel(issued):
     staff, case = issued.scenario.staff, {"campaign_id": issued.scenario.campaign_id}
     secretary = replace(staff, roles=frozenset({Role.case_manager}))

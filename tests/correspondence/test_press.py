@@ -73,7 +73,6 @@ def test_publishing_shows_the_statement_that_goes_out(app_and_letter):
     assert [line for line in text.splitlines() if line not in form.text_content()] == []
 
 
-@pytest.mark.integration
 def test_statement_can_be_left_out_then_added_and_removed(app_and_letter):
     app, issued = app_and_letter
     submit(app, issued, "", with_press=[])

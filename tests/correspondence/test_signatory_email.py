@@ -160,7 +160,6 @@ def test_nothing_is_sent_if_the_readers_changed_since_the_preview(issued):
     assert not list_mail(TEMPLATE)
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("is_issued", [False, True])
 def test_supporters_are_emailed_only_if_ticked(app, office, is_issued):
     letter = Unticking(app, office)
@@ -173,7 +172,6 @@ def test_supporters_are_emailed_only_if_ticked(app, office, is_issued):
     assert list_companies() == ["Acme, Inc.", "Nova"]
 
 
-@pytest.mark.variation
 def test_copied_colleague_is_emailed_but_not_a_removed_or_disabled_signer(office):
     letter_id, message = send_to_mixed_signers(office).letter_id, SignatoryMessage(TEXTS, to_unanswered=True)
     assert db.read(preview_message, office.staff, letter_id=letter_id, message=message).unreachable

@@ -31,7 +31,6 @@ def discussions(draw):
     return contributions
 
 
-@pytest.mark.variation
 @given(discussions(), st.sampled_from(SharingMode))
 def test_member_reads_only_own_and_shared_contributions(contributions, mode):
     by_id = {item.id: item for item in contributions}
@@ -62,3 +61,11 @@ def test_disabled_sharing_is_enforced_and_private_state_is_final():
     with pytest.raises(ValidationError):
         get_initial_sharing(Audience.participants, SharingMode.nobody, by_staff=False)
     assert SHARING_TRANSITIONS[SharingState.staff] == frozenset()
+
+
+def test_turning_sharing_off_hides_what_was_shared():
+    written = [
+        ContributionVisibility(str(author), None, author, SharingState.shared, False) for author in MEMBERS
+    ]
+    assert len(filter_readable_ids(written, "one", SharingMode.at_once)) == len(MEMBERS)
+    assert filter_readable_ids(written, "one", SharingMode.nobody) == {"one"}

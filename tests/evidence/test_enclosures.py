@@ -60,14 +60,13 @@ def test_evidence_is_stored_unchanged(works_scenario, files, details):
     assert (files.get(exhibit.sha256), exhibit.is_enclosure) == (b"%PDF evidence", False)
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(
     ("build", "reason"),
     [
         (make_covered_pdf, "Cleaning changes these pages: 1."),
-        (make_signed_pdf, "digital signature"),
-        (lambda: make_pdf("Text", ""), "which may be scans: 2."),
-        (lambda: b"%PDF-1.7", "could not be cleaned"),
+        pytest.param(make_signed_pdf, "digital signature", marks=pytest.mark.variation),
+        pytest.param(lambda: make_pdf("Text", ""), "which may be scans: 2.", marks=pytest.mark.variation),
+        pytest.param(lambda: b"%PDF-1.7", "could not be cleaned", marks=pytest.mark.variation),
     ],
 )
 def test_staff_must_choose_if_cleaning_could_do_harm(works_scenario, files, build, reason):

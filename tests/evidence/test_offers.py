@@ -367,7 +367,6 @@ def test_status_gives_a_competing_officer_no_hash_or_capture_time(case):
     assert limited.count("Time captured") == full.count("Time captured") - 1
 
 
-@pytest.mark.integration
 def test_bundle_has_withheld_evidence_only_for_its_owner(case):
     number = accept(case, offer(case))
     case.vote()

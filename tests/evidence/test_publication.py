@@ -47,8 +47,13 @@ def test_publishing_needs_a_confirmation(case, change, arguments):
     assert db.run(letters.publish_issue, case.staff, issue_id=case.letter.id, confirmed=True).published_at
 
 
-@pytest.mark.integration
-@CHANGES
+@pytest.mark.parametrize(
+    ("change", "arguments"),
+    [
+        (service.edit_exhibit, {"addressee_only": True}),
+        pytest.param(service.remove_exhibit, {}, marks=pytest.mark.variation),
+    ],
+)
 def test_scheduled_publication_is_cancelled_unless_it_was_confirmed_afterwards(case, change, arguments):
     job = {"issue_id": case.letter.id}
     db.run(embargo.set_embargo, case.staff, **job, until=after(case, 2).at)

@@ -76,7 +76,6 @@ def test_signer_for_two_companies_has_a_row_for_each(app, vote):
     assert len(companies) == 2
 
 
-@pytest.mark.variation
 def test_strict_letter_is_hidden_from_a_code_session(app, draft):
     send_request(open_vote(draft, "strict"))
     configure(assurance="standard")

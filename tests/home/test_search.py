@@ -205,7 +205,6 @@ def count_hits(actor: Actor, text: str, kind: SearchKind | None = None) -> dict[
 ONE_OF_EACH = {"campaigns": 1, "letters": 1, "people": 1, "works": 1, "exhibits": 1}
 
 
-@pytest.mark.variation
 @pytest.mark.both_databases
 @pytest.mark.parametrize(
     "query",
@@ -258,7 +257,6 @@ def test_viewer_search_returns_no_people(data):
     assert count_hits(viewer, OWN) == dict.fromkeys(("campaigns", "letters", "works", "exhibits"), 1)
 
 
-@pytest.mark.variation
 def test_invited_member_finds_campaign_but_not_letters_or_exhibits(data):
     def reset_to_invited(session, _actor):
         session.execute(
@@ -343,7 +341,6 @@ def test_search_ranks_closest_match_first_and_paginates_all_hits(data, monkeypat
     assert (group.found, group.more) == (47, False), "bigram hits are counted from the index"
 
 
-@pytest.mark.variation
 def test_spelling_suggestions_include_only_visible_names(data):
     suggestions = db.read(search.search_all, data.staff, text="kinshijako").instead
     assert {"en": "kinshijaku Inc.", "ja": "金糸雀堂"} in suggestions

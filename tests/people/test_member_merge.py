@@ -476,7 +476,6 @@ def test_merged_member_cannot_be_merged_again(scenario):
     )
 
 
-@pytest.mark.variation
 def test_conflicting_participation_answers_block_merge(scenario):
     db.run(
         end_participation,

@@ -8,7 +8,7 @@ from portal.works.fields.work import WorkListing
 from tests.support.scenario import CONSENTS
 from tests.support.scenarios.works_lists import NEW, OLD, SECRET, export_listings, share, submit
 
-pytestmark = [pytest.mark.variation, pytest.mark.scenario(now=True, stub_lists=False)]
+pytestmark = pytest.mark.scenario(now=True, stub_lists=False)
 
 
 def test_work_keeps_its_own_limit_and_needs_a_signature(scenario, lists_site):
@@ -25,7 +25,12 @@ def test_work_keeps_its_own_limit_and_needs_a_signature(scenario, lists_site):
 
 
 @pytest.mark.parametrize(
-    ("naming", "listing"), [("public", "public"), ("addressee", "addressee"), (None, "withheld")]
+    ("naming", "listing"),
+    [
+        pytest.param("public", "public", marks=pytest.mark.variation),
+        ("addressee", "addressee"),
+        pytest.param(None, "withheld", marks=pytest.mark.variation),
+    ],
 )
 def test_joint_work_has_the_narrowest_listing_of_its_owners(scenario, lists_site, naming, listing):
     share(scenario, OLD)

@@ -103,7 +103,6 @@ def test_staff_cannot_share_private_comment(scenario):
     assert list_visible_texts(scenario, get_signatory(scenario, 1)) == []
 
 
-@pytest.mark.variation
 def test_comment_author_company_is_shown_only_if_campaign_allows(scenario):
     set_sharing(scenario, SharingMode.at_once)
     post_comment(scenario, get_signatory(scenario), audience=Audience.participants)
@@ -121,7 +120,6 @@ def test_comment_author_company_is_shown_only_if_campaign_allows(scenario):
     assert author(scenario.staff).person == get_signatory(scenario).person_name
 
 
-@pytest.mark.variation
 def test_reply_is_visible_only_to_readers_of_parent_comment(scenario):
     set_sharing(scenario, SharingMode.at_once)
     private = post_comment(scenario, get_signatory(scenario), "For you only.")

@@ -202,7 +202,8 @@ def test_counting_open_proposals_computes_no_diff(scenario, monkeypatch):
 
 
 def test_only_author_can_withdraw_proposal(scenario):
-    (proposal,) = propose(scenario, rewording(scenario))
+    set_sharing(scenario, SharingMode.at_once)
+    (proposal,) = propose(scenario, rewording(scenario), audience=Audience.participants)
     with pytest.raises(NotFound):
         db.run(proposals.withdraw_proposal, get_signatory(scenario, 1), proposal_id=proposal.id)
     db.run(proposals.withdraw_proposal, get_signatory(scenario), proposal_id=proposal.id)
@@ -228,7 +229,6 @@ def test_empty_or_invalid_proposal_is_rejected(scenario):
     assert list_proposals(scenario) == ()
 
 
-@pytest.mark.variation
 def test_held_proposal_can_be_declined_but_not_accepted(scenario):
     set_sharing(scenario, SharingMode.at_once)
     (proposal,) = propose(

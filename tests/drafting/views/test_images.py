@@ -81,7 +81,6 @@ def test_image_is_added_without_javascript_and_rejections_keep_the_text(app, sce
     assert image.image.file in db.read(list_referenced_digests, scenario.staff, where=db.PERMANENT_FILES)
 
 
-@pytest.mark.integration
 def test_text_cannot_use_another_stored_file_or_misstate_an_image(app, scenario):
     evidence = make_image(colour="maroon")
     file = app.extensions["rensho-installation"].files.put(evidence)

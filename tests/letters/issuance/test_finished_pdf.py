@@ -121,7 +121,6 @@ def test_record_without_the_approved_pdf_is_not_sealed_and_can_be_cancelled(site
     assert installation.files.get(edition.file_digest).startswith(installation.files.get(digest))
 
 
-@pytest.mark.integration
 def test_copy_of_a_finished_pdf_with_a_removed_name_needs_a_confirmation(site):
     scenario, staff, installation = (
         site.scenario,

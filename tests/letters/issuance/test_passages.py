@@ -206,7 +206,6 @@ def test_earlier_promise_holds_until_the_signer_is_shown_the_passage(case, monke
             case.reserve(keep=list_targets(case))
 
 
-@pytest.mark.integration
 def test_earlier_promise_holds_on_a_follow_up_that_the_signer_misses(case, monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr(layouts, "CURRENT", 7)

@@ -77,7 +77,6 @@ def test_publishing_a_letter_not_drafted_for_publication_needs_confirmation(port
     assert db.read(letters.get_issue, staff, issue.id).published_at
 
 
-@pytest.mark.integration
 def test_publishing_names_against_the_letters_own_text_needs_confirmation(portal, monkeypatch):
     choose(portal, "letter")
     monkeypatch.setattr("portal.letters.preflight.publication.apply_publication_choice", lambda full, _: full)

@@ -387,6 +387,12 @@ def test_coalition_wording_follows_the_layout(layout, wording):
     assert project_record(full, EditionKind.public, WORKS)[0]["coalition"]["wording"] == wording
 
 
+def test_edition_labels_no_category_that_only_a_hidden_member_has():
+    full = make_record(order=make_record()["order"] | {"rule": "category"})
+    projection, _ = project_record(full, EditionKind.public, WORKS)
+    assert ["music" in record["categories"] for record in (full, projection)] == [True, False]
+
+
 def test_coalition_summary_has_only_what_the_edition_may_show():
     """m3 is unnamed and m9 did not approve; m2 and one book of m4 are for the addressee alone."""
     full = make_record(coalition=COALITION, others={"m9": {"en": "Silent Pictures"}})
