@@ -41,6 +41,7 @@ from portal.signoffs.rounds.deferral import DeferredSignoff
 from portal.signoffs.rounds.opening import add_to_roll
 from portal.signoffs.signed_works.typed_questions import TypedWorks
 from tests.support.arguments import make_offline_entry
+from tests.support.factories import configure
 from tests.support.images import make_image
 from tests.support.installations import MemoryFileStore
 from tests.support.members.authority import PDF
@@ -157,7 +158,7 @@ def open_supplement(issued, member):
     scenario.round = db.read(signoffs.get_round, scenario.staff, round_id=round_id)
 
 
-def test_late_approval_is_not_recorded_for_a_company_that_has_since_declined(issued):
+def test_late_approval_is_not_recorded_at_strict_or_for_a_company_that_has_since_declined(issued):
     scenario, at = issued.scenario, issued.scenario.staff.at
     staff = scenario.at(scenario.staff, at + timedelta(hours=2))
     view = db.read(preview_late_round, staff, round_id=issued.round.id)
@@ -182,6 +183,9 @@ def test_late_approval_is_not_recorded_for_a_company_that_has_since_declined(iss
         )
         for name, key in member_ids.items()
     }
+    configure(assurance="strict")
+    assert find_unrefused(calls, Conflict, "only an approval at Standard") == {}
+    configure(assurance="standard")
     open_supplement(issued, 3)
     decline = sa.update(Participation).where(Participation.member_id.in_(member_ids.values()))
     decline = decline.values(state="declined", answered_at=at + timedelta(hours=1))

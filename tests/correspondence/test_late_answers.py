@@ -31,13 +31,12 @@ from tests.support.scenario_snapshots import run_or_restore
 from tests.support.scenarios import offline_answers
 from tests.support.scenarios.corrections import add_second_staff_user, amend, submit_objection
 
-pytestmark = pytest.mark.integration
 APPROVE, MINUTE = "Record approval and authority to send", timedelta(minutes=1)
 
 
 @pytest.fixture
 def sent(app, make_scenario):
-    scenario = make_scenario(4, officers=1, now=True - 10 * MINUTE)
+    scenario = make_scenario(4, officers=1, at=start_of_minute() - 10 * MINUTE)
     return run_or_restore(_open, app, scenario)
 
 
@@ -70,6 +69,7 @@ def record(issued, member, minutes, **fields):
     return form.press(APPROVE, at=f"{at:%FT%R}", **fields)
 
 
+@pytest.mark.integration
 @pytest.mark.both_databases
 def test_late_approval_keeps_its_time_and_sends_no_request(app, issued):
     scenario, before = issued.scenario, len(read_mail(SILENT))
@@ -99,6 +99,7 @@ def test_late_approval_keeps_its_time_and_sends_no_request(app, issued):
     assert (added.round_id, view.frame["supplements"]["reference"]) == (view.id, issued.issue.reference)
 
 
+@pytest.mark.integration
 @pytest.mark.variation
 def test_supplement_does_not_inherit_the_letters_message(issued):
     db.run(
@@ -110,6 +111,7 @@ def test_supplement_does_not_inherit_the_letters_message(issued):
     assert db.read(find_terms, issued.scenario.staff, letter_id=letter_id).message == ""
 
 
+@pytest.mark.integration
 def test_refusal_names_its_cause_and_keeps_the_form(issued):
     for member, minutes, fields, cause in (
         (2, -1, {}, "older than the issued version"),
@@ -124,6 +126,7 @@ def test_refusal_names_its_cause_and_keeps_the_form(issued):
     assert record(issued, 2, 1).status == 200
 
 
+@pytest.mark.integration
 def test_supplements_own_form_also_checks_the_whole_case(issued):
     add_second_staff_user()
     pending = record(issued, 3, 3)
@@ -132,6 +135,7 @@ def test_supplements_own_form_also_checks_the_whole_case(issued):
     assert "has since answered or withdrawn" in record(issued, 3, 1).text
 
 
+@pytest.mark.integration
 def test_correction_objection_and_narrowing_outdate_an_approval(sent):
     start, campaign_id = sent.staff.at, sent.round.campaign_id
     for member in (0, 1):
@@ -147,6 +151,7 @@ def test_correction_objection_and_narrowing_outdate_an_approval(sent):
         db.fetch(require_latest_in_case, campaign_id, member_id, start + 4 * MINUTE)
 
 
+@pytest.mark.integration
 def test_late_approval_is_refused_after_a_change_to_strict(issued):
     configure(assurance="strict")
     assert "only an approval at Standard assurance" in record(issued, 2, 1).text
@@ -171,6 +176,7 @@ def correct(sent):
     return sent.at(colleague, sent.staff.at + 9 * MINUTE)
 
 
+@pytest.mark.integration
 def test_lapsed_signature_is_replaced_only_by_an_answer_after_the_objection(app, sent):
     sent.sign(0, consents={**CONSENTS, "corrections": True})
     colleague = correct(sent)
@@ -184,6 +190,7 @@ def test_lapsed_signature_is_replaced_only_by_an_answer_after_the_objection(app,
     assert offline_answers.confirm(sent, enter(sent, 5), colleague).signoff.approves
 
 
+@pytest.mark.integration
 def test_approval_older_than_a_correction_must_allow_it(sent):
     colleague = correct(sent)
     with pytest.raises(Conflict, match="older than a correction"):
@@ -207,17 +214,20 @@ def assert_outdated(scenario, minutes, cause):
     db.fetch(require_latest_in_case, *company, at + MINUTE)
 
 
+@pytest.mark.integration
 def test_unconfirmed_decline_outdates_an_approval(sent):
     enter(sent, 2, "decline")
     assert_outdated(sent, 2, "since answered")
 
 
+@pytest.mark.integration
 def test_declined_participation_outdates_an_approval(sent):
     decline = sa.update(Participation).values(state="declined", answered_at=sent.staff.at + 2 * MINUTE)
     db.run(lambda session, _actor: session.execute(decline).close(), sent.staff)
     assert_outdated(sent, 2, "since answered")
 
 
+@pytest.mark.integration
 def test_removed_name_outdates_an_approval(issued):
     scenario = issued.scenario
     signer = scenario.at(scenario.signatories[scenario.member_ids[0]], scenario.staff.at + 8 * MINUTE)

@@ -113,8 +113,7 @@ def test_resent_signature_request_is_reminder_only_if_earlier_one_was_delivered(
     assert [row.context["reminder"] for row in list_queued()] == [was_delivered]
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("reason", ["revoked", "resent", "left"])
+@pytest.mark.parametrize("reason", ["revoked", pytest.param("resent", marks=pytest.mark.variation), "left"])
 def test_resend_skips_obsolete_invitation(site, reason):
     invitation = invite(site.scenario.member_ids[0])
     fail("invitation")
@@ -126,7 +125,6 @@ def test_resend_skips_obsolete_invitation(site, reason):
     assert resend_all() == (0, 1 if reason == "left" else 0)
 
 
-@pytest.mark.variation
 def test_only_administrator_resends_failed_staff_invitation(site):
     invite(None)
     fail("invitation")
@@ -187,3 +185,11 @@ def test_nothing_is_resent_to_a_former_email_address(database):
     enqueue_mail("changed", template=outbox.ADDRESS_CHANGED)
     fail("identity/factor")
     assert resend_all() == (0, 1)
+
+
+def test_email_to_the_holder_of_a_link_is_not_resent_once_they_are_replaced(vote):
+    request_id = db.read(open_link, anonymous_actor(), token=send_request(vote)).id
+    email = resend.FailedEmail(f"notice:{request_id}", "letters/issued", {"by_link": True})
+    assert db.read(is_email_relevant, vote.staff, email)
+    send_request(vote, "successor@company.example")
+    assert not db.read(is_email_relevant, vote.staff, email)

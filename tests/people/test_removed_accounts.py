@@ -187,7 +187,6 @@ def test_import_at_strict_copies_nobody_and_proposes_to_remove_the_replaced_sign
     assert "copied" not in form.text_content()
 
 
-@pytest.mark.variation
 def test_merge_does_not_bring_back_the_account_of_a_removed_address(draft):
     person = create_account()
     give_seat(draft, person, member=1)

@@ -1,22 +1,27 @@
 """Refusals that the pages normally prevent, so that only a stale tab or a program meets them."""
 
 from dataclasses import replace
+from datetime import timedelta
 
 import pytest
 
 from portal import db
-from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError
+from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.ids import new_id
+from portal.identity.models import Person
 from portal.identity.people.service import edit_account
+from portal.members.models import Member, Seat
 from portal.signoffs.answers.service import withdraw_signoff
 from portal.signoffs.countersigning.service import countersign_letter, return_letter_to_drafting
 from portal.signoffs.models import Visibility
 from portal.signoffs.offline import service as offline
 from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.rounds import closing, reminders
-from portal.signoffs.rounds.extension import restrict_visibility
+from portal.signoffs.rounds.extension import extend_round, restrict_visibility
 from portal.signoffs.sign_on import supporters
+from portal.signoffs.sign_on.names import propose_name
 from tests.support.factories import configure
+from tests.support.rows import update
 from tests.support.scenario import STRICT, make_answer
 from tests.support.scenarios import offline_answers
 from tests.support.scenarios.corrections import add_comma, amend, submit_objection
@@ -129,3 +134,51 @@ def test_recorded_answer_is_confirmed_only_as_shown_and_by_a_colleague(scenario,
     monkeypatch.setattr(offline, "record_offline_answer", lambda *_arguments, **_answer: entry)
     with pytest.raises(Forbidden, match="Ask a colleague"):
         db.run(offline.record_confirmed_answer, colleague, entry, files=scenario.files)
+
+
+def test_answer_is_not_recorded_for_a_company_that_cannot_be_notified(scenario):
+    scenario.open(requests=False)
+    scenario.files, colleague = offline_answers.MemoryFileStore(), offline_answers.add_user("Second")
+    entry = offline_answers.record_answer(scenario)
+    update(Seat, Seat.member_id == entry.member_id, ended_at=scenario.staff.at)
+    update(Member, contact_email="")
+    with pytest.raises(Conflict, match="cannot be notified"):
+        offline_answers.confirm(scenario, entry, colleague)
+
+
+def test_no_link_is_sent_to_a_former_member_or_a_disabled_account(scenario):
+    scenario.open()
+    former, disabled, _ = scenario.signatories.values()
+    update(Member, Member.id == former.member_id, left_at=scenario.staff.at)
+    update(Person, Person.id == disabled.person_id, disabled_at=scenario.staff.at)
+    for signer, reason in ((former, "has left"), (disabled, "Nothing was sent.*disabled")):
+        with pytest.raises(Conflict, match=reason):
+            db.run(
+                reminders.send_link, scenario.staff, letter_id=scenario.letter_id, member_id=signer.member_id
+            )
+
+
+def test_earlier_deadline_cannot_shorten_an_objection_period(scenario):
+    view = scenario.open()
+    scenario.sign(0)
+    deadline = amend(scenario).object_until - timedelta(minutes=1)
+    terms = {"deadline": deadline, "expected_deadline": view.deadline, "reason": "Urgent.", "flexible": True}
+    with pytest.raises(ValidationError) as caught:
+        db.run(extend_round, scenario.staff, round_id=view.id, **terms)
+    assert "period for objecting" in caught.value.problems[0].message.render("en")
+
+
+def test_member_cannot_propose_a_name_as_a_supporter_does(scenario):
+    round_id, signer = scenario.open().id, scenario.signatories[scenario.member_ids[0]]
+    with pytest.raises(NotFound):
+        db.run(propose_name, signer, round_id=round_id, name="Another Company")
+
+
+def test_supporters_entry_cannot_be_accepted_after_the_countersignature(scenario):
+    round_id = scenario.open().id
+    scenario.support("Ink Club")
+    (supporter,) = db.read(supporters.list_supporters, scenario.staff, round_id=round_id)
+    scenario.carry()
+    scenario.countersign()
+    with pytest.raises(Conflict):
+        db.run(supporters.accept_entry, scenario.staff, round_id=round_id, signoff_id=supporter.signoff.id)

@@ -143,7 +143,6 @@ def test_offline_answer_has_the_name_under_which_it_was_recorded(voting, is_reco
     assert (get_printed_name(scenario), len(list_mail(REQUEST))) == expected
 
 
-@pytest.mark.variation
 def test_form_loaded_before_the_correction_is_shown_again_with_the_new_name(site, round_id):
     signer = request_signer(site, round_id)
     code_page = signer.start()

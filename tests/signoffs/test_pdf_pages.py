@@ -12,8 +12,6 @@ from tests.support.html_checks import page
 from tests.support.pdf_files import make_pdf
 from tests.support.scenarios import link_signer
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture
 def revision(site):
@@ -50,6 +48,7 @@ def test_readers_get_the_pages_text_and_file_but_no_unsent_replacement(site, rev
     assert "Propose a change" not in site.get(member, f"/revisions/{revision.id}/passages/-/-")
 
 
+@pytest.mark.integration
 def test_comment_pages_do_not_mention_proposals(site, revision):
     member, draft, text = site.member(1), f"/drafts/{revision.letter_id}", f"/revisions/{revision.id}"
     target = {"revision_id": revision.id, "language": "en", "audience": Audience.staff}
@@ -65,6 +64,7 @@ def test_posted_consent_to_corrections_is_not_recorded_and_can_be_resent(site, r
     assert (second.id, second.consents.corrections) == (first.id, False)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("path", ["/association/letterhead", "/drafts/{}/review"])
 def test_staff_see_a_typed_letter_as_it_will_print(site, path):
     (url,) = list_pictures(site.get(site.scenario.staff, path.format(site.scenario.letter_id)))

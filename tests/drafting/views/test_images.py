@@ -21,6 +21,7 @@ from portal.lib.pdf.images import describe_image
 from portal.ops.backup.file_refs import list_referenced_digests, list_required_digests
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.pdf import render_receipt_pdf
+from portal.signoffs.sign_on.links import open_link
 from tests.support.app import client_of
 from tests.support.drafting.letters import list_image_urls
 from tests.support.images import make_image
@@ -152,3 +153,11 @@ def test_receipt_prints_the_text_of_every_part(app, scenario, tmp_path):
     proof = db.read(signoffs.get_proof_document, scenario.staff, signoff_id=signoff.id, vkey=key.vkey)
     printed = extract_pdf_text(render_receipt_pdf(proof, "en"))
     assert all(text in printed for text in ("Privileged", "Docket 7", "Fees by year", "Survey A", "Tables"))
+
+
+def test_sign_on_link_serves_only_the_images_of_its_letter(app, scenario):
+    shown, unsent = store(app, scenario, "navy"), store(app, scenario, "teal")
+    scenario.publish(change=with_image(shown))
+    link = db.run(open_link, open_vote(scenario).staff, letter_id=scenario.letter_id)
+    responses = [app.test_client().get(f"{link.path}/image?of={one.file}") for one in (shown, unsent)]
+    assert [response.status_code for response in responses] == [200, 404]

@@ -54,7 +54,6 @@ def test_strict_assurance_still_requires_verification(seat):
         invite_as_officer(seat)
 
 
-@pytest.mark.variation
 def test_invitation_in_another_name_is_rejected(seat):
     with pytest.raises(ValidationError) as caught:
         invite_as_officer(seat, name="K. Mori")

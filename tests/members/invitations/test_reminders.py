@@ -209,7 +209,6 @@ def test_referral_and_declined_invitation_tasks_can_be_dismissed(mizuki, inbox):
     assert db.read(list_invitations_needing_action, actor) == ()
 
 
-@pytest.mark.variation
 def test_referral_tasks_are_hidden_from_other_members_and_auditors(mizuki, inbox):
     other = make_member("b", "B", "", "")
     manager, other_manager = (make_actor(Role.manager, member_id=m.id, at=AT) for m in (mizuki, other))
@@ -233,7 +232,6 @@ def test_referral_tasks_are_hidden_from_other_members_and_auditors(mizuki, inbox
         db.run(dismiss_invitation_answer, make_actor(Role.auditor, at=AT), invitation_id=invitation.id)
 
 
-@pytest.mark.variation
 def test_staff_invitation_tasks_are_shown_only_to_administrators(mizuki, inbox):
     db.run(
         invite_person,

@@ -148,7 +148,6 @@ def test_queued_email_with_replaced_or_revoked_link_is_not_sent(mizuki, inbox):
     accept(token)
 
 
-@pytest.mark.variation
 def test_revoked_or_declined_invitation_cannot_be_accepted(mizuki, inbox):
     first_invitation, second_invitation = invite(mizuki), invite(mizuki, email="b@mizuki.example")
     first, second = read_invitation_tokens(inbox)

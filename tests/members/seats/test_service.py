@@ -105,7 +105,6 @@ def test_user_cannot_grant_own_role(database):
     assert db.run(grant_roles, actor, seat_id=seat.id, roles=[Role.manager]).roles == {Role.manager}
 
 
-@pytest.mark.variation
 def test_staff_user_added_as_signatory_cannot_verify_own_claim(database):
     member, person = make_member(), make_person()
     give_seat(person, None, Role.case_manager)

@@ -74,7 +74,6 @@ def test_marked_company_stays_a_joint_issuer_when_it_is_added_to_the_registry(of
     assert list_issuer_ids(office.send().frame) == [member.id]
 
 
-@pytest.mark.variation
 def test_joint_issuer_must_be_a_signer(office):
     with pytest.raises(ValidationError):
         office.send(issuers=[office.members["Delta Ltd"]])

@@ -105,7 +105,6 @@ def test_concurrent_reviewers_add_an_organisation_once(office_on_each_database):
     assert sum(len(outcome.decided) for outcome in outcomes) == len(desk.supporters) == 1
 
 
-@pytest.mark.variation
 def test_only_case_staff_decide_and_members_cannot_list(desk):
     auditor = replace(desk.staff, roles=frozenset({Role.auditor}))
     with pytest.raises(Forbidden):

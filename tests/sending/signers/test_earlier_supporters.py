@@ -12,7 +12,9 @@ from portal.letters.register.signatures import list_signatures
 from portal.rehearsal import scenario
 from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.rounds.closing import cancel_round, close_round
+from portal.signoffs.rounds.earlier_supporters import list_earlier_supporters
 from portal.signoffs.rounds.reminders import list_supporters_to_remind
+from tests.support.factories import configure
 from tests.support.queued_mail import read_mail
 from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sending.sign_on import Desk
@@ -105,11 +107,14 @@ def test_review_is_shown_again_if_the_ticks_changed(letter):
     assert count_requests(letter, NOVA) == 0
 
 
-def test_supporter_that_withdrew_is_not_asked(letter):
+def test_supporter_that_withdrew_is_not_asked_and_none_is_offered_at_strict(letter):
     review = letter.save_signers({"Nova": True})
     nova = LinkVisitor(letter.app, NOVA).start_session()
     round_id = db.fetch(lambda session: session.query(Issue).one().round_id)
     nova.open(f"/rounds/{round_id}/withdraw").press("Withdraw")
     assert "Nova" not in letter.open_signers()[1]
+    configure(assurance="strict")
+    assert db.fetch(list_earlier_supporters, letter.office.letter) == []
+    configure(assurance="standard")
     letter.send(review)
     assert count_requests(letter, NOVA) == 0

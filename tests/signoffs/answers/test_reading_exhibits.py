@@ -61,7 +61,6 @@ def read_files(visitor):
     return files
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("stage", STAGES)
 def test_link_opens_an_enclosure_and_other_files_need_only_the_code(app, case, stage):
     send(case, stage)
@@ -73,7 +72,6 @@ def test_link_opens_an_enclosure_and_other_files_need_only_the_code(app, case, s
     assert case.column("SELECT DISTINCT state FROM participation") == ["invited"]
 
 
-@pytest.mark.integration
 def test_removing_or_hiding_an_exhibit_closes_its_file(app, case):
     case.send()
     db.run(evidence.remove_exhibit, case.staff, exhibit_id=f"{1:032}")
@@ -84,14 +82,17 @@ def test_removing_or_hiding_an_exhibit_closes_its_file(app, case):
         assert "Exhibit 2: This exhibit’s file is not shared" in visitor.text
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("change", ["strict", "limited"])
+@pytest.mark.parametrize("change", ["strict", "limited", "withheld"])
 def test_link_loses_an_enclosure_that_is_restricted_after_sending(app, case, change):
     case.send()
     if change == "strict":
         configure(assurance="strict")
-    else:
+    elif change == "limited":  # Lifting a limit that the letter was sent with opens nothing.
         db.run(evidence.edit_exhibit, case.staff, exhibit_id=f"{1:032}", addressee_only=True)
+        execute(sa.update(Exhibit).where(Exhibit.number == 3).values(addressee_only=False))
+    else:  # Only the title that was sent is withheld.
+        execute(sa.update(Exhibit).where(Exhibit.number == 1).values(title={"en": "The poll"}))
+        db.run(lambda session, _actor: hide(session, case.letter.campaign_id, "The survey"), case.staff)
     assert read_files(LinkVisitor(app)) == []
 
 

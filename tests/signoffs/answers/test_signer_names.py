@@ -168,7 +168,6 @@ def test_officer_must_see_a_name_that_was_confirmed_after_the_page_opened(case):
         db.fetch(require_entries_seen, case.round, at, shown)
 
 
-@pytest.mark.variation
 def test_name_that_changes_again_needs_another_confirmation(case):
     signer = case.sign()
     case.correct("Jane Smithe")
@@ -180,7 +179,6 @@ def test_name_that_changes_again_needs_another_confirmation(case):
     assert (case.preview()[0], len(case.list_warnings())) == (NEW, 1)
 
 
-@pytest.mark.variation
 def test_confirmation_does_not_outlive_its_answer(case):
     signer = case.sign()
     case.correct(NEW)

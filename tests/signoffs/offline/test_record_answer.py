@@ -19,7 +19,6 @@ from tests.support.queued_mail import read_mail
 from tests.support.scenarios.office import ACME, JANE, KIM, LINES, ORLA, add_second_staff, revise
 from tests.support.sending.link_visitor import LinkVisitor, list_signatories
 
-pytestmark = pytest.mark.integration
 APPROVE, EMAIL = "Record approval and authority to send", "Yes, add us. <b>Jane</b>"
 
 
@@ -57,6 +56,7 @@ def open_receipt(office, view, page):
     return page.open(f"/signoffs/{get_answer(office, view).id}")
 
 
+@pytest.mark.integration
 def test_emailed_yes_takes_one_short_form_and_a_colleague_confirms_it(office_site, office, staff):
     view, colleague = send(office), add_second_staff(office)
     form = open_form(staff, view)
@@ -88,6 +88,7 @@ def test_naming_must_be_chosen(office, staff):
     assert get_answer(office, view).consents.naming == "unnamed"
 
 
+@pytest.mark.integration
 def test_listing_must_be_chosen_if_there_is_a_list(letter, staff):
     view = send(letter)
     add_second_staff(letter)
@@ -102,6 +103,7 @@ def test_listing_must_be_chosen_if_there_is_a_list(letter, staff):
     assert "Listing of works Only the recipients" in page.press(APPROVE, listing="addressee").text
 
 
+@pytest.mark.integration
 def test_time_is_not_offered_once_the_letter_has_changed(office, staff):
     assert open_form(staff, send(office)).value("at")
     form = open_form(staff, revise(office))
@@ -109,6 +111,7 @@ def test_time_is_not_offered_once_the_letter_has_changed(office, staff):
     assert "Check that the answer refers to it." in form.text
 
 
+@pytest.mark.integration
 def test_time_is_not_offered_after_a_withdrawal(app, office, staff):
     view = send(office)
     open_form(staff, view).press(APPROVE, pasted=EMAIL)
@@ -116,6 +119,7 @@ def test_time_is_not_offered_after_a_withdrawal(app, office, staff):
     assert not open_form(staff, view).value("at")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("decision", "link", "button"),
     [
@@ -137,6 +141,7 @@ def test_other_answers_can_be_recorded_by_telephone(office, staff, decision, lin
     assert (answer.decision, answer.recorded["channel"]) == (decision, "telephone")
 
 
+@pytest.mark.integration
 def test_company_changes_its_naming_by_signing(app, office, staff):
     view = send(office)
     open_form(staff, view).press(APPROVE, pasted=EMAIL, naming="public")
@@ -145,6 +150,7 @@ def test_company_changes_its_naming_by_signing(app, office, staff):
     assert get_answer(office, view).consents.naming == "unnamed"
 
 
+@pytest.mark.integration
 def test_company_keeps_its_name_off_the_letter_after_signing_has_closed(app, office_site, office, staff):
     view = office.send(f"ACME, Jane Smith, {JANE}\nBoyne, Orla Byrne, {ORLA}", rule="1/2")
     LinkVisitor(app, ORLA).sign()
@@ -166,6 +172,7 @@ def test_company_keeps_its_name_off_the_letter_after_signing_has_closed(app, off
     ]
 
 
+@pytest.mark.integration
 def test_titles_are_recorded_with_the_answer_or_not_at_all(letter, staff):
     view = send(letter)
     add_second_staff(letter)
@@ -180,6 +187,7 @@ def test_titles_are_recorded_with_the_answer_or_not_at_all(letter, staff):
         assert page.press(APPROVE, pasted=EMAIL).html.xpath("//main//li/bdi/text()") == ["Sun", "Moon"]
 
 
+@pytest.mark.integration
 def test_staff_list_a_marked_line_only_if_the_company_said_so(letter, staff):
     view = send(letter)
     add_second_staff(letter)
@@ -192,6 +200,7 @@ def test_staff_list_a_marked_line_only_if_the_company_said_so(letter, staff):
     assert page.press(APPROVE, **answers).html.xpath("//main//li/bdi/text()") == ["Sun (confidential)"]
 
 
+@pytest.mark.integration
 def test_titles_extend_a_list_from_staff_unless_the_page_is_stale(app, letter, staff):
     view = send(letter)
     form, stale = open_form(staff, view), open_form(staff, view)
@@ -204,6 +213,7 @@ def test_titles_extend_a_list_from_staff_unless_the_page_is_stale(app, letter, s
     assert get_answer(letter, view).works == 3
 
 
+@pytest.mark.integration
 def test_approved_letter_leads_to_reopening_and_keeps_a_typed_form(app, office_site, office, staff):
     view = office.send(
         f"ACME, Jane Smith, {JANE}\nBoyne, Orla Byrne, {ORLA}", rule="1/2", pause_at_deadline=True
@@ -219,6 +229,7 @@ def test_approved_letter_leads_to_reopening_and_keeps_a_typed_form(app, office_s
     assert get_answer(office, view).approves
 
 
+@pytest.mark.integration
 def test_job_title_is_optional_and_corrections_are_asked_in_plain_view(office, staff):
     view = office.send()
     form = open_form(staff, view)
@@ -229,6 +240,7 @@ def test_job_title_is_optional_and_corrections_are_asked_in_plain_view(office, s
     assert "Company representative: Jane Smith\n" in read_mail(JANE)[-1]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("by_staff", [False, True])
 def test_yes_with_titles_to_follow_makes_no_listing_choice(app, letter, staff, by_staff):
     view, fields = send(letter), {"pasted": EMAIL, "naming": "public", "typos": "yes"}
@@ -250,6 +262,7 @@ def test_yes_with_titles_to_follow_makes_no_listing_choice(app, letter, staff, b
     assert (answer.works, answer.consents.listing) == (2, "public")
 
 
+@pytest.mark.integration
 def test_later_silence_keeps_the_choice_to_withhold_works(letter, staff):
     view = send(letter)
     form = open_form(staff, view)
@@ -262,6 +275,7 @@ def test_later_silence_keeps_the_choice_to_withhold_works(letter, staff):
     assert "earlier choice Listing of works Nobody" in form.open(form.path).text
 
 
+@pytest.mark.integration
 def test_titles_are_secret_until_a_listing_is_chosen(letter, staff):
     view = send(letter)
     open_form(staff, view).press(APPROVE, pasted=EMAIL, naming="public")
@@ -271,6 +285,7 @@ def test_titles_are_secret_until_a_listing_is_chosen(letter, staff):
     assert [term.text for term in secret] == ["Paper Moon"]
 
 
+@pytest.mark.integration
 def test_list_that_follows_a_yes_leads_to_a_prefilled_form(letter, staff):
     view = send(letter)
     form = open_form(staff, view)

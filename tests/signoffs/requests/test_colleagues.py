@@ -242,7 +242,6 @@ def test_ending_applies_to_one_company_and_not_to_later_requests(office):
     assert get_signer(office).email == JANE
 
 
-@pytest.mark.variation
 def test_worker_appoints_no_signer_who_needs_a_step_up(office):
     set_contact(office, JANE)
     configure(assurance="strict")

@@ -12,6 +12,9 @@ from portal.api.v1 import members as api
 from portal.campaigns.participation import invite_members
 from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.core.permissions import Permission, Role
+from portal.drafting import service as drafting
+from portal.drafting.follow_ups import create_follow_up_letter
+from portal.identity.sessions import load_session
 from portal.members.company_emails import CompanyEmail, email_company
 from portal.members.registry.membership import is_former_member, list_former_ids, set_has_left
 from portal.members.registry.supporters import create_supporters
@@ -19,6 +22,8 @@ from portal.members.seats.service import add_seat, get_active_seats_by_member, l
 from portal.people import member_merge
 from portal.sending import drafts
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.grants import find_granted_role
+from portal.signoffs.requests.links import open_link
 from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.reminders import send_link, send_manual_reminders
@@ -211,3 +216,21 @@ def test_former_member_is_emailed_and_offered_a_link_only_if_it_has_answered(app
     if has_signed:
         assert [entry.has_left for entry in db.fetch(list_entries, view, letter.staff.at)] == [True]
         assert db.run(send_link, letter.staff, letter_id=view.letter_id, member_id=member_id).email == JANE
+
+
+def test_link_to_an_earlier_letter_does_not_open_a_follow_up_draft(letter):
+    first = letter.send(rule="1")
+    token = get_token(JANE)
+    user = db.fetch(load_session, start_code_session(token).token, letter.staff.at, touch=False)
+    text = db.fetch(drafting.load_revision, first.revision_id).document
+    letter.letter = db.run(create_follow_up_letter, letter.staff, letter_id=first.letter_id, text=text)
+    circulate(letter)
+    link = db.read(open_link, letter.staff, token=token, letter_id=letter.letter.id)
+    assert link.round is None
+    leave(letter)
+    assert db.read(open_link, letter.staff, token=token).round.id == first.id
+    with pytest.raises(NotFound):
+        db.read(open_link, letter.staff, token=token, letter_id=link.letter_id)
+    assert not db.read(
+        find_granted_role, letter.staff, request_id=link.id, user=user, letter_id=link.letter_id
+    )

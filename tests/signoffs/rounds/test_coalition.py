@@ -305,7 +305,6 @@ def test_coalition_preview_excludes_approval_held_by_reservation(voting):
     assert voting.names[1] not in text
 
 
-@pytest.mark.variation
 def test_coalition_preview_does_not_name_a_reader_that_declined(voting):
     voting.open(visibility="counts")
     voting.sign(1)

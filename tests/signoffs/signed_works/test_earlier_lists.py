@@ -18,6 +18,7 @@ from portal.signoffs.disclosure import notices
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.privacy import erase_signer
 from portal.signoffs.signed_works.earlier_lists import find_earlier_list, provide_list
+from portal.signoffs.signed_works.signing_list import merge_titles
 from portal.web.installation import current_temp_files
 from portal.works.claim_rules import NOT_OURS
 from portal.works.claims.service import answer_claims, settle_claims
@@ -482,8 +483,7 @@ def test_typed_titles_are_submitted_after_the_code_and_keep_earlier_restrictions
     assert list_signed_works(site) == {"Sun, Again": "public", "Secret Sequel": "withheld"}
 
 
-@pytest.mark.integration
-@pytest.mark.parametrize("is_submitted", [True, False])
+@pytest.mark.parametrize("is_submitted", [True, pytest.param(False, marks=pytest.mark.variation)])
 def test_existing_list_is_shown_before_typed_titles_are_added(site, is_submitted):
     start_next_case(site)
     db.run(ensure_joined, site.scenario.staff, **scope(site))
@@ -599,3 +599,8 @@ def test_file_from_staff_is_deleted_once_it_is_submitted_or_abandoned(site):
     assert (len(list(folder.backend.names())), uploads.is_past(later)) == (2, True)
     uploads.sweep(later)
     assert list(folder.backend.names()) == []
+
+
+def test_typed_title_withholds_the_same_listed_work():
+    typed = [replace(ROWS[0], consent=WorkListing.withheld)]
+    assert merge_titles(ROWS, typed) == [*typed, *ROWS[1:]] != list(ROWS)

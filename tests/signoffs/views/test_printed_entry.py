@@ -107,7 +107,6 @@ def test_logo_is_bound_to_signoff_and_printed_only_where_member_is_named(site):
         assert [image.lines in pdf for image in printed] == [n < count for n in range(3)]
 
 
-@pytest.mark.integration
 def test_signoff_is_rejected_if_logo_changed_since_display(site):
     round_id, signer = open_round_with_style(site, "logos"), site.member(0)
     path = f"/rounds/{round_id}/sign"

@@ -272,7 +272,6 @@ def test_reused_code_serves_no_more_links_once_its_own_request_has_ended(group):
     assert ASKS_CODE in group.approve(2).text
 
 
-@pytest.mark.integration
 def test_code_does_not_serve_an_address_that_only_compares_equal(group):
     group.ask(0, "ren@strasse.example")
     group.ask(1, "ren@straße.example")
@@ -414,7 +413,6 @@ def test_tab_whose_access_has_ended_does_not_become_the_other_company(group, sig
     assert all(group.answer(n) for n in (0, 1))
 
 
-@pytest.mark.integration
 def test_form_of_a_dropped_session_is_not_sent_through_another_link(group, monkeypatch):
     monkeypatch.setattr(code_sessions, "MAX_CODE_SESSIONS", 1)
     use_link_code(group)

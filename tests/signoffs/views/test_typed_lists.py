@@ -74,7 +74,6 @@ def test_titles_alone_still_add(thanks, printed):
     assert printed() == [*SIGNED, "Sun"]
 
 
-@pytest.mark.variation
 def test_stale_or_empty_replacement_changes_nothing(thanks, printed):
     stale = follow(thanks, "Change list")
     assert "Enter at least one title" in stale.press("Approve and sign", works_titles="").text

@@ -602,7 +602,6 @@ def test_url_shared_by_many_works_creates_no_claim(works_scenario):
     assert open_claims(works_scenario) == 2
 
 
-@pytest.mark.variation
 def test_share_changes_are_limited_to_prevent_probing_other_shares(works_scenario):
     works_scenario.submit_works(works_scenario.one, MIST)
     works_scenario.submit_works(works_scenario.other, ALSO_MIST)

@@ -36,8 +36,6 @@ from tests.support.scenarios.office import JANE, LETTER, create_office
 from tests.support.sending.link_holders import LINES, YUI, Holder, read_emails
 from tests.support.statements import record_statements
 
-pytestmark = pytest.mark.integration
-
 LIST = (
     b"Title,Author,ISBN\nTides,Bo Chen,0306406152\n"
     b'Harbour Lights,"Reed, Ann",\nNight Ferry,Kai Mori,\n<b>Salt</b>,Ida Voss,\n'
@@ -120,6 +118,7 @@ def test_member_sees_and_exports_only_its_own_results(checked_site):
     assert not [text for text in ("Harbour Lights", "Tide", "Acme", "Start check") if text in page]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("for_comments", [True, False])
 def test_signer_confirms_possible_match_from_emailed_link(app, office, tmp_path, for_comments):
     site = Site(app, office, for_comments=for_comments)
@@ -138,6 +137,7 @@ def test_signer_confirms_possible_match_from_emailed_link(app, office, tmp_path,
     assert site.export(client)["Harbour Lights"] == "Confirmed match"
 
 
+@pytest.mark.integration
 def test_edit_form_warns_about_losing_a_match_only_if_the_work_has_one(checked_site):
     jane = checked_site.jane
     submission = db.read(get_works_list, jane.actor, **jane.scope).submission
@@ -155,6 +155,7 @@ def test_edit_form_warns_about_losing_a_match_only_if_the_work_has_one(checked_s
     ]
 
 
+@pytest.mark.integration
 def test_possible_match_counts_only_if_its_owner_has_confirmed_it_since_the_round_opened(checked_site):
     jane, match_key, hour = checked_site.jane, checked_site.get_key(checked_site.jane), timedelta(hours=1)
     round_opened_at = jane.actor.at + hour
@@ -186,6 +187,7 @@ def test_possible_match_counts_only_if_its_owner_has_confirmed_it_since_the_roun
     )
 
 
+@pytest.mark.integration
 @pytest.mark.both_databases
 def test_resubmitting_and_checking_again_keep_answers_to_unchanged_works(tmp_path, database):
     site = Site(create_test_app(tmp_path / "data"), create_office())
@@ -205,6 +207,7 @@ def test_resubmitting_and_checking_again_keep_answers_to_unchanged_works(tmp_pat
     assert sorted(emailed) == [JANE, YUI, YUI]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("confirm", "creators", "line"), [(True, "Reed, Ann", 9), (False, "Reed, Ann", 9), (False, "Reed", 3)]
 )
@@ -245,6 +248,7 @@ def test_answer_from_0_3_about_a_work_with_a_url_survives_new_checks(checked_sit
         )
 
 
+@pytest.mark.integration
 def test_check_queued_by_0_3_is_run(checked_site):
     campaign_id, digest = checked_site.check.campaign_id, checked_site.check.file_digest
     db.run(
@@ -267,6 +271,7 @@ def test_check_queued_by_0_3_is_run(checked_site):
     assert checked_site.export(checked_site.jane.client)["Tides"] == "Identifier match"
 
 
+@pytest.mark.integration
 def test_unusable_list_is_rejected_and_typed_values_are_kept(checked_site):
     response = checked_site.upload(b"Title\nHarbour Lights\n")
     assert response.status_code == 422
@@ -275,6 +280,7 @@ def test_unusable_list_is_rejected_and_typed_values_are_kept(checked_site):
     assert f'<form method="get" action="{checked_site.path}"' in response.text
 
 
+@pytest.mark.integration
 def test_sql_statement_count_does_not_depend_on_number_of_works(checked_site):
     def count_statements(size):
         checked_site.submit(checked_site.yui, *(replace(FERRY, published=str(1900 + n)) for n in range(size)))
@@ -289,6 +295,7 @@ def test_sql_statement_count_does_not_depend_on_number_of_works(checked_site):
     assert count_statements(2) == count_statements(40)
 
 
+@pytest.mark.integration
 def test_results_name_the_type_of_work_in_the_readers_language(checked_site):
     submit(checked_site.yui.client, "/language", on=checked_site.path, language="ja")
     page = checked_site.yui.client.get(checked_site.path).text
@@ -297,6 +304,7 @@ def test_results_name_the_type_of_work_in_the_readers_language(checked_site):
     )
 
 
+@pytest.mark.integration
 def test_staff_and_owner_can_reject_an_identifier_match(checked_site):
     jane, sent_at = checked_site.jane, checked_site.jane.actor.at + timedelta(hours=1)
     page = lxml.html.fromstring(checked_site.staff.get(checked_site.path).text)
@@ -321,6 +329,7 @@ def test_staff_and_owner_can_reject_an_identifier_match(checked_site):
         assert bool(checked_site.list_counted(sent_at)) is confirm
 
 
+@pytest.mark.integration
 def test_member_is_told_what_to_add_to_a_work_that_could_not_be_compared(checked_site):
     checked_site.submit(checked_site.yui, WorkRow("Night Ferry", kind=WorkKind.film, published="2001"))
     checked_site.run_check()
@@ -328,6 +337,7 @@ def test_member_is_told_what_to_add_to_a_work_that_could_not_be_compared(checked
     assert "add one of these to each: Creators / ISBN." in checked_site.yui.client.get(checked_site.path).text
 
 
+@pytest.mark.integration
 def test_member_answers_every_page_at_once_and_earlier_answers_are_kept(checked_site):
     yui, earlier_check = checked_site.yui, checked_site.check
     checked_site.submit(yui, *(replace(FERRY, published=str(1900 + n)) for n in range(53)))
@@ -344,6 +354,7 @@ def test_member_answers_every_page_at_once_and_earlier_answers_are_kept(checked_
     assert checked_site.export(checked_site.jane.client)["Harbour Lights"] == "Possible match"
 
 
+@pytest.mark.integration
 @pytest.mark.both_databases
 def test_pages_agree_with_the_export_without_loading_unchanged_lists(tmp_path, database, monkeypatch):
     site = Site(create_test_app(tmp_path / "data"), create_office())
@@ -366,6 +377,7 @@ def test_pages_agree_with_the_export_without_loading_unchanged_lists(tmp_path, d
     assert read_pages() == db.read(list_results, staff, check=site.check)
 
 
+@pytest.mark.integration
 def test_oversized_list_is_referred_to_the_command(checked_site, monkeypatch):
     monkeypatch.setattr(checked_site.app.view_functions["works.check_list"], "most_bytes", 100)
     response = checked_site.upload(LIST)
