@@ -1,4 +1,4 @@
-"""The steps that all generators since 0.2 share. Import only names that each of those releases has."""
+"""The steps that a generator takes in any release since 0.2."""
 
 import io
 from dataclasses import replace

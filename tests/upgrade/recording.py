@@ -1,4 +1,4 @@
-"""Record an installation as a baseline. Shared by the generators; imports nothing from the project."""
+"""Record an installation as a baseline. This imports nothing from the project."""
 
 import argparse
 import json
