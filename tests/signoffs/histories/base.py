@@ -182,6 +182,7 @@ class SingleConnectionDatabase(db.Database):
 
     def __init__(self, database: db.Database, connection) -> None:
         self.url, self.is_sqlite = database.url, database.is_sqlite
+        self.lacks_standby = False
         self.write = self.read = connection
         self.reads = 0
         self.sessions = sessionmaker(
