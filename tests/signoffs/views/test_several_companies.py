@@ -396,7 +396,8 @@ def test_url_that_names_no_company_asks_unless_the_referring_page_does(group, si
     referrer = {"Referer": f"http://localhost{find_href(first, 'Withdraw answer')}"}
     group.open(1)
     assert group.get(path, headers=referrer).value("acting_seat") == group.request_ids[0]
-    assert page.press("Withdraw", acting_seat=None).status == 409
+    unnamed = page.page.read_button("Withdraw").fill(acting_seat=None)
+    assert page.client.post(path, data=unnamed).status_code == 409
     assert all(group.answer(n) for n in (0, 1))
 
 
