@@ -74,7 +74,7 @@ def test_pdf_outline_lists_bookmarks_in_order():
 
 @pytest.mark.integration
 def test_pdf_is_identical_across_time_zones_clocks_and_hash_seeds():
-    code = "import sys, hashlib; from tests.support.pdf.metadata import document; print(hashlib.sha256(document()).hexdigest())"
+    code = "import sys, hashlib; from tests.support.pdf.canvas import document; print(hashlib.sha256(document()).hexdigest())"
     root = ROOT
     digests = {
         subprocess.run(
