@@ -70,7 +70,7 @@ def test_backup_without_keys_restores_only_with_the_original_keys_and_secret(
     shutil.rmtree(target.settings.keys_dir)
     shutil.copytree(installation.settings.keys_dir, target.settings.keys_dir)
     with pytest.raises(PortalError, match="needs the secret key that was in use"):
-        restore_from(backup, replace(installation, settings=replace(target.settings, secret_key="s" * 40)))
+        restore_from(backup, replace(installation, settings=replace(target.settings, secret_key="x" * 40)))
     assert restore_from(backup, open_installation(target.settings)).entries == summary.entries
 
 

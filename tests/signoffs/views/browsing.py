@@ -16,6 +16,11 @@ class Tab(SignerBrowser):
     def show(self, response):
         return Tab(self.client, response)
 
+    def switch_language(self, label, **options):
+        """Use the header's button. The letter has one with the same label."""
+        button, *_ = self.html.xpath("//button[normalize-space()=$label]", label=label)
+        return self.press(button, **options)
+
     def value(self, name):
         """Return what the page's form would send for a field."""
         (form,) = self.html.xpath("//main//form[.//*[@name=$name]]", name=name)

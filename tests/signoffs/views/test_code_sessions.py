@@ -155,8 +155,7 @@ def test_tab_opened_before_the_first_code_can_switch_language(site, round_id):
     for headers in ({"Origin": "http://elsewhere.example"}, {}):
         assert other_tab.press("日本語", headers=headers).status == 400
     assert other_tab.press("日本語", headers={"Origin": "http://localhost"}).status == 200
-    (switch,) = link.html.xpath("//button[@name='language'][@value='ja']")
-    switched = link.press(switch, headers={"Origin": "http://localhost"})
+    switched = link.switch_language("日本語", headers={"Origin": "http://localhost"})
     assert (switched.status, switched.html.get("lang")) == (200, "ja")
 
 

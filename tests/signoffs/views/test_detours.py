@@ -61,13 +61,13 @@ def test_input_survives_each_detour_of_a_session_and_a_new_code(site, round_id, 
 
 @pytest.mark.integration
 def test_input_survives_change_of_language_and_is_not_sent(site, round_id, link):
-    page = link.press("日本語", **TYPED)
+    page = link.switch_language("日本語", **TYPED)
     assert (page.html.get("lang"), read_input(page)) == ("ja", TYPED)
     page.html.find(".//header").drop_tree()  # Its button has the same label as the letter's.
-    page = page.press("English")
+    page = page.switch_language("English")
     assert (page.html.xpath("//article/@lang"), read_input(page)) == (["en"], TYPED)
     assert not read_secrets("signoffs/code")
-    page = start_session(page.press("English")).press("日本語", title="Chair")
+    page = start_session(page.switch_language("English")).switch_language("日本語", title="Chair")
     assert (page.value("title"), get_answer(site, round_id)) == ("Chair", None)
 
 
