@@ -54,7 +54,7 @@ class Campaign:
             "captured_at": self.staff.at - timedelta(days=1),
             "url": f"https://video.example/{len(title)}",
         }
-        evidence.add(self.scenario, self.installation.files, **content, **source, **options)
+        evidence.add(self.scenario, self.installation.files, self.staff, **content, **source, **options)
 
     def open(self, rule="2"):
         self.scenario.open(rule, deadline=self.staff.at + timedelta(days=7))
