@@ -88,7 +88,7 @@ class Webhook(ExternalService):
 
     def __init__(self, request):
         self.server = request.getfixturevalue("receiver")
-        self.upstream_port = self.server.server_port
+        self.upstream_port = urlsplit(self.server.url).port
         self.worker = Worker({delivery.WEBHOOK_JOB: delivery.make_webhook_handler(KEY, loopback=True)})
 
     def start(self, port):
@@ -118,7 +118,7 @@ class TimeStamp(ExternalService):
     def __init__(self, request):
         self.server = FakeAuthorities()
         self.server.__enter__()
-        request.addfinalizer(self.server.__exit__)
+        request.addfinalizer(lambda: self.server.__exit__(None, None, None))
         self.upstream_port = urlsplit(self.server.url).port
 
     def start(self, port):
