@@ -167,7 +167,7 @@ def test_lookalike_domain_reaches_only_its_own_case(vote):
     assert ask("legal@straße.example")["code"] is None
 
 
-@pytest.mark.parametrize("replaced", ["signer", pytest.param("links", marks=pytest.mark.variation)])
+@pytest.mark.parametrize("replaced", ["signer", "links"])
 def test_replacement_ends_access_to_that_company_only(vote, replaced):
     send_request(vote)
     send_request(vote, member=1)
