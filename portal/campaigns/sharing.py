@@ -3,6 +3,8 @@
 Every route calls `require_shareable`. `portal.campaigns.secrets` decides what is secret from which reader.
 A text is hidden under a key: the ID of a response, delivery or inquiry, or else the text itself.
 Apart from `is_publishable`, reading searches nothing.
+
+A partial match is questioned only once, because repeating the question teaches staff to ignore it.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping

@@ -1,4 +1,7 @@
-"""Let a lower layer call a function of a higher one, which `portal.wiring.callbacks` installs at startup."""
+"""Let a lower layer call a function of a higher one, which `portal.wiring.callbacks` installs at startup.
+
+Callbacks are not signals, because rules depend on their answers.
+"""
 
 from collections.abc import Callable
 

@@ -1,4 +1,9 @@
-"""Generate identifiers."""
+"""Generate identifiers.
+
+Primary keys are UUIDv7. They look the same in both databases, the log and a letter's record, can be generated
+before insertion, sort by time and reveal no row counts. Works use (list, number) instead, because they are
+numerous and read together.
+"""
 
 import os
 import time

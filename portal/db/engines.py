@@ -1,4 +1,8 @@
-"""SQLite and PostgreSQL engines: connection pools, timeouts, health checks, the current database."""
+"""SQLite and PostgreSQL engines: connection pools, timeouts, health checks, the current database.
+
+SQLite's writers queue on a ``flock``, which lengthens the typical wait but shortens the longest. ``flock``
+has no timeout, so a writer releases it as soon as it has SQLite's lock.
+"""
 
 import fcntl
 import math
@@ -100,7 +104,7 @@ def _has_pending_input(connection: Any) -> bool:
 
 @contextmanager
 def _queue_for_write_lock(folder: Path, connection: Any) -> Iterator[None]:
-    """Queue writers from all processes for SQLite's write lock (docs/decisions.md, 31).
+    """Queue writers from all processes for SQLite's write lock.
 
     SQLite has no queue: a waiting writer polls less and less often, so the one that just wrote tends to win
     again. Time in the queue counts against `_SQLITE_BUSY_TIMEOUT`. If *folder* cannot be locked, writers

@@ -1,4 +1,8 @@
-"""Prepared statements for hot paths, bulk inserts, and SQL that differs between the two databases."""
+"""Prepared statements for hot paths, bulk inserts, and SQL that differs between the two databases.
+
+Only ``COPY`` uses the driver directly, because reused psycopg cursors or a stored procedure would duplicate
+code.
+"""
 
 import inspect
 from collections import defaultdict

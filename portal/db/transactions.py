@@ -1,4 +1,9 @@
-"""Run use cases and queries in transactions (`run`, `read`, `fetch`), with retries and error translation."""
+"""Run use cases and queries in transactions (`run`, `read`, `fetch`), with retries and error translation.
+
+Writes are rejected while a synchronous standby is missing, or a ``COMMIT`` has waited three seconds for it,
+because no PostgreSQL timeout ends that wait. Disconnecting would leave the locks held. Cancelling, or
+continuing without the standby, would acknowledge data that a failover could lose.
+"""
 
 import logging
 from collections.abc import Callable, Iterator

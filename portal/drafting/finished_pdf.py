@@ -2,6 +2,10 @@
 
 As with `images`, a document names its file by digest, so it may name only one that `store_pdf` recorded. The
 extracted text is recorded too, because the checks for withheld names read that text instead of the pages.
+
+That text is stored in ``sections``, because a search could overlook a separate field. Code that prints or
+edits ``sections`` must therefore check ``pdf`` first. Only Rensho's pages can carry draft marks, so a draft
+has a cover sheet.
 """
 
 from collections.abc import Sequence

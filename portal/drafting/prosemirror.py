@@ -1,4 +1,8 @@
-"""Convert between the document model and the JSON of the rich-text editor (``editor/src/schema.js``)."""
+"""Convert between the document model and the JSON of the rich-text editor (``editor/src/schema.js``).
+
+The server converts both this JSON and pasted HTML, so the browser needs no sanitizer. Further paragraphs in a
+list item or table cell become line breaks.
+"""
 
 import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence

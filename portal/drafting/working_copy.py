@@ -1,4 +1,8 @@
-"""Edit a letter's working copy, change its languages, and publish it as a revision."""
+"""Edit a letter's working copy, change its languages, and publish it as a revision.
+
+Editor presence is recorded on GET, because two editors should see each other before they write, and without
+JavaScript, loading the page is the only signal. No decision depends on it.
+"""
 
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress

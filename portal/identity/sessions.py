@@ -1,6 +1,12 @@
 """Server-side sessions. The token is in a cookie and is rotated at each sign-in and step-up.
 
 The timeouts are stricter than those of NIST SP 800-63B-4 §2.2.3 (AAL2: one hour idle, 24 hours in total).
+
+Signing out must invalidate every copy of a cookie, so the cookie holds only a token whose hash identifies a
+``session`` row. The token is also rotated when a seat is selected or credentials change. It has no grace
+period: for one minute, the previous hash only stops a request in flight from overwriting the new cookie
+(`portal.web.cookies`). Flask-Login's session protection is off, because it detects little and signs out users
+who change networks.
 """
 
 import logging

@@ -1,4 +1,9 @@
-"""Detect the encoding of a text file. The result is a guess unless it is Unicode, so callers show it."""
+"""Detect the encoding of a text file. The result is a guess unless it is Unicode, so callers show it.
+
+chardet can be wrong, because a short file is valid in several encodings, but it errs less often than
+charset-normalizer. Only Shift_JIS needs no preview, because Excel in Japan saves it by default. An
+association that uses Japanese gets only Unicode, the Japanese encodings and Windows-1252 as candidates.
+"""
 
 import re
 from collections.abc import Mapping

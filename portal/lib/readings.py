@@ -1,7 +1,8 @@
 """Suggest kana readings (furigana) of Japanese titles, for a user to review.
 
-This uses SudachiPy with its small dictionary (Apache-2.0). Decision 15 in docs/decisions.md records
-the alternatives and the accuracy.
+This uses SudachiPy with its small dictionary (Apache-2.0). Titles with Latin letters or multi-digit numbers
+get no suggestion, because the dictionary misreads them, and a suggestion never replaces a user's reading.
+docs/reference/accuracy.md#readings compares the alternatives.
 """
 
 import re

@@ -1,4 +1,7 @@
-"""Affiliates (sister companies): members of one corporate group. Affiliation grants no seats or rights."""
+"""Affiliates (sister companies): members of one corporate group. Affiliation grants no seats or rights.
+
+Affiliates are declared, never inferred.
+"""
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session

@@ -3,6 +3,14 @@
 A company that was entered twice has two pages, two works lists and two votes. Each feature reports what moves
 to the surviving entry, what remains as history and what blocks the merge. A digest ensures that the user
 confirms exactly the preview that was shown.
+
+The duplicate becomes a pointer to the survivor. Sign-offs and submissions stay, because their digests name
+the duplicate. Works lists must be resubmitted and signing authority claimed again, so that a mistaken merge
+lets nobody act for another company.
+
+Conflicting identifiers or answers prevent a merge. So does a round that is neither issued nor abandoned,
+because only the duplicate's users may withdraw its approval. A merge is final, because users and drafts could
+not be separated again.
 """
 
 from collections.abc import Iterator

@@ -1,4 +1,9 @@
-"""Start a letter together with its campaign, and store its signers until it is sent."""
+"""Start a letter together with its campaign, and store its signers until it is sent.
+
+A row stores a person only if staff typed someone else. Otherwise it refers to the company's signer in that
+campaign or, without one, to its usual signer, unless that person was replaced in the campaign and is not
+copied on it.
+"""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace

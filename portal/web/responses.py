@@ -1,4 +1,7 @@
-"""HTTP responses: flash redirects, error handlers, security headers and compression."""
+"""HTTP responses: flash redirects, error handlers, security headers and compression.
+
+Random padding and the ``SameSite=Lax`` cookie protect compressed pages against BREACH.
+"""
 
 import gzip
 import io

@@ -1,4 +1,8 @@
-"""Convert works to and from database rows in bulk, and order them. Private to this package."""
+"""Convert works to and from database rows in bulk, and order them. Private to this package.
+
+Only tests enforce that these bulk writes match `portal.works.models`, and that JSON columns are canonical
+(RFC 8785), as a submission's digest needs.
+"""
 
 import json
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence

@@ -3,6 +3,8 @@
 A secret is 256 random bits and is shown once. Only its hash is stored, so a copy of the database grants no
 access. A token has the roles of its seat at the time of use. It never carries a step-up proof, so it cannot
 perform binding actions (`portal.core.permissions.POLICY`).
+
+Even a GET records a token's last use, at most once a minute.
 """
 
 import secrets

@@ -3,6 +3,9 @@
 An operation's function takes the session and the actor, then any of these by name: its path parameters,
 ``body``, ``paging``, ``if_match``, ``installation`` and ``prepared``. Its annotations define the schemas.
 Only `portal.api.exports` passes ``is_export``.
+
+spectree and APIFlask are not used because they run outside the transaction: ``If-Match`` must be compared
+under the lock, and an idempotent response must commit with its action.
 """
 
 import re

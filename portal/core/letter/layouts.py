@@ -1,4 +1,4 @@
-"""The versions of a letter's layout (docs/decisions.md, 22).
+"""The versions of a letter's layout (docs/decisions.md#freeze-released-layouts).
 
 Only the drawing code compares versions. Other code passes a frame or a record to one of the predicates here.
 

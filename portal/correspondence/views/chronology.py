@@ -1,4 +1,8 @@
-"""Pages for a case's chronology, with its responses, notes and corrections."""
+"""Pages for a case's chronology, with its responses, notes and corrections.
+
+Every contact with the recipient is under Correspondence, because an association often makes contact before it
+writes. Nobody would look for those notes, or a response, under a Delivery tab that appears only after issue.
+"""
 
 from dataclasses import replace
 from typing import Any

@@ -5,6 +5,8 @@ A session alone does not authorize a binding action. The user must provide a fac
 enough to sign, and a proof for one text is not valid for another. The proof is stored, so a form that is
 rejected for another reason does not prompt again. Follows NIST SP 800-63B-4 §2.2.3 (reauthentication) and
 OWASP ASVS 5.0 V7.5. At Standard assurance, a recent sign-in is accepted instead (`get_sign_in_proof`).
+
+A passkey or authenticator code is always accepted. A recovery code is accepted only for changing factors.
 """
 
 from datetime import datetime, timedelta

@@ -3,6 +3,9 @@
 Adding or removing a factor requires step-up authentication, is logged, and is reported to the user by email.
 Removing or replacing one also revokes the user's other sessions. Emailed codes are not offered as a factor,
 because anyone who can read the mailbox can also reset the password (NIST SP 800-63B-4 §3.1.3.1).
+
+An app's secret is encrypted into the enrolment form, so that its GET stores nothing. For five minutes, a
+sign-in authorises enrolling the first factor, or a new one after a recovery code.
 """
 
 from collections.abc import Sequence

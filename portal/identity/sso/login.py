@@ -148,7 +148,9 @@ def start_sso_link(
 
 
 def start_sso_reauthentication(actor: Actor, *, provider_id: str, browser: str, setup: SsoConfig) -> str:
-    """Start reauthentication at the session's provider and return the authorization URL (decision 14).
+    """Start reauthentication at the session's provider and return the authorization URL.
+
+    See docs/decisions.md#bind-step-up-authentication-to-one-action for what this may authorise.
 
     Raises `NotFound` if the session was not started with this provider, or `OidcError` if the provider does
     not support reauthentication.

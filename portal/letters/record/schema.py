@@ -54,7 +54,7 @@ FORMAT: Final = "rensho/letter/1"
 LAYOUT: Final = layouts.CURRENT
 """The newest layout version. Older rounds and records keep their own."""
 OLDEST_LAYOUT: Final = 3
-"""The oldest supported layout version (docs/decisions.md, 22)."""
+"""The oldest supported layout version (docs/decisions.md#freeze-released-layouts)."""
 
 Text = Mapping[str, str]
 """Text by language: ``{"en": …, "ja": …}``."""

@@ -5,6 +5,11 @@ the signature and its validation data (no new metadata), so a verifier can separ
 A timestamp authority (`portal.letters.seal.timestamps`) is optional. The signature field is
 invisible, because a visible widget would break a tagged PDF/UA file. The key is in a PKCS#12 file or a
 PKCS#11 token (`portal.letters.seal.pkcs11_signer`).
+
+Validation data goes into a document security store before signing, which costs an extra time-stamp request
+(docs/decisions.md#embed-validation-data-before-sealing). The signature and ``seal.pem`` hold only the
+operator's certificates, so that they do not depend on a download. Data that is unavailable waits for the
+archival copy.
 """
 
 import hashlib

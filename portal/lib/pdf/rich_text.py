@@ -1,7 +1,8 @@
 """Paragraphs with mixed styles and footnote marks, which wrap, justify and extract as one text.
 
 Emphasis follows each script's convention. Latin text is italic, and Japanese, which has no italics,
-gets a dot above each character (圏点; JLREQ §3.3.9).
+gets a dot above each character (圏点; JLREQ §3.3.9), because a synthetic italic looks like a mistake.
+Copied text omits the dots.
 """
 
 import unicodedata

@@ -2,6 +2,9 @@
 
 Requests bypass `portal.lib.http_client`, which blocks private networks, because the endpoint is usually on
 one. This is safe: only the operator sets the endpoint, and object names are digests.
+
+obstore (6 MB) has a whole-request timeout and bounded retries. boto3 takes 18 MB and five more packages, and
+minio is rarely released.
 """
 
 from collections.abc import Iterator

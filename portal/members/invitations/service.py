@@ -116,8 +116,9 @@ def create_invitation(
 ) -> InvitationView:
     """Create and email an invitation, either new or as a follow-up. Private to this package.
 
-    The caller must have required a step-up for exactly this grant (decision 14). *instead_of* is a seat
-    being handed over, which ends on acceptance; without *authority*, a new signer's must be claimed.
+    The caller must have required a step-up for exactly this grant
+    (docs/decisions.md#bind-step-up-authentication-to-one-action). *instead_of* is a seat being handed over,
+    which ends on acceptance; without *authority*, a new signer's must be claimed.
     Unless *by_staff* is set, the authority is not vouched for and a signatory role awaits verification.
 
     An invitation *for_contact* needs no roles at Standard assurance, and then no step-up. A follow-up to one

@@ -2,6 +2,9 @@
 
 Signature requests belong to a higher layer. Their `IS_CURRENT` reads the ending through `has_ended`, so
 links, codes and sessions stop working at once. A job then revokes the requests and passes them on.
+
+An ending applies to requests with older ids, so the clocks of web nodes must agree to within the time between
+sending a letter and correcting an address.
 """
 
 from typing import Any, Final

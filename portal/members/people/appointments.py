@@ -1,6 +1,9 @@
 """Store who was appointed to sign for a company, and who must not become its signer by default.
 
 The registry calls this module, which therefore must not import it. The caller checks permissions.
+
+Discarding a letter does not undo an appointment. `FormerSigner` does not hold a signer who handed over. The
+API has no "Future letters too" box, so a new signer that it names also signs the company's future letters.
 """
 
 import sqlalchemy as sa

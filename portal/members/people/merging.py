@@ -1,4 +1,7 @@
-"""Move a duplicate entry's people in a merge. The caller checks permissions and locks both entries."""
+"""Move a duplicate entry's people in a merge. The caller checks permissions and locks both entries.
+
+The duplicate's appointee moves if the remaining member has neither an appointee nor a different contact.
+"""
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session

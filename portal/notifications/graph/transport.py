@@ -1,6 +1,9 @@
 """The Microsoft Graph backend: one ``sendMail`` request for each message.
 
 Messages are sent as JSON, because a MIME message is always kept in Sent Items, with its links and codes.
+
+A message must fit into one request, because upload sessions need ``Mail.ReadWrite``. Graph has no envelope
+and may replace the Message-ID, so one email carries a letter to all its To addresses.
 """
 
 import json

@@ -3,6 +3,9 @@
 A table is JSON Lines: the column names, then one list of values per row. Bytes are ``{"b": base64}`` and
 times are ISO 8601 in UTC. The schema is read from the database, not from the models, so a newer version can
 restore a backup by first migrating to the backup's revision.
+
+Native backups are faster, but restore only to the same kind of database, and ``pg_dump`` must be as new as
+the server.
 """
 
 import json

@@ -3,6 +3,10 @@
 Each process counts requests and use cases in its own files, and the process that is scraped sums them (the
 client library's multiprocess mode). All other metrics are read from the database on each scrape, so they are
 the same on every node and survive restarts. No label identifies a person, company or letter.
+
+Metrics are served on the main port behind a token, because a separate port is easily published by mistake,
+and processes cannot share one. The files are under ``/dev/shm`` if possible, because a full disk would kill
+the writer. A file lock shows when every process has stopped, since containers reuse process IDs.
 """
 
 import fcntl

@@ -1,4 +1,9 @@
-"""Reply to a reservation, and lift it."""
+"""Reply to a reservation, and lift it.
+
+A change first closes an expired round as of its deadline, so that a late worker cannot let it change the
+result. Reservations can be settled only until the first countersignature, because lifting one could add a
+name that the officer did not see.
+"""
 
 from typing import Final
 

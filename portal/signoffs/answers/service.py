@@ -1,4 +1,11 @@
-"""Submit and withdraw sign-offs."""
+"""Submit and withdraw sign-offs.
+
+A sign-off takes a shared lock on the round and an exclusive one on its roll entry, so that members can sign
+concurrently. Closing, withdrawing, correcting and issuing lock the round exclusively.
+
+A withdrawal first closes an expired round as of its deadline, so that a late worker cannot let it change the
+result. A repeated form that differs is rejected, so that nobody gets a receipt for an unintended answer.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

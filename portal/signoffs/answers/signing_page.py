@@ -1,4 +1,9 @@
-"""Everything that the signing page shows, for a link without a code and for a signed-in user alike."""
+"""Everything that the signing page shows, for a link without a code and for a signed-in user alike.
+
+The full consent wording is long, and most signers keep the defaults. The page therefore always shows the
+recipients, copies, naming choice and each default consent beside the button. The rest is under "What you
+agree to", which opens whenever a choice differs from its default.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -9,6 +9,10 @@ bytes, so a released layout must never change. To change a receipt's wording, de
 - Add it to ``specimens.json`` and run ``python -m tools.specimens``. Then set its ``released``, because a
   layout is frozen as soon as it is on the main branch.
 - Add a baseline to ``tests/upgrade`` when it is released.
+
+The first receipts carry no layout number, and adding one would change their bytes. Receipts print only
+English and Japanese, because a change to an operator's translation would invalidate them. Early receipts in
+other languages use the live catalogue, so ``make strings`` keeps layout 1's phrases.
 """
 
 from collections.abc import Callable, Mapping

@@ -2,6 +2,9 @@
 
 A copy is a request with ``is_copy``. It opens every letter of its case, and outlasts a change of signer. At
 Strict assurance nobody is copied, because accounts and roles serve instead.
+
+Because a copy is a request, links, codes, expiry and erasure work as they do for a signer. It also has
+``for_works``, so queries for signers leave it out.
 """
 
 from collections.abc import Collection, Sequence

@@ -1,4 +1,8 @@
-"""Email and resolve personal links."""
+"""Email and resolve personal links.
+
+A reminder ends no link, because the signer may have one open. Only hashes are stored, so every email creates
+a link, and a resent notice has none. A form, and a link for the works list, apply only to their own letter.
+"""
 
 from collections.abc import Collection, Sequence
 from datetime import datetime, timedelta

@@ -1,4 +1,8 @@
-"""Database models for signature requests and their links. Private to this package."""
+"""Database models for signature requests and their links. Private to this package.
+
+`IS_CURRENT` also excludes the requests of replaced signers that versions before 0.4 left unrevoked. After a
+merge, both signers act until a request is next sent or replaced.
+"""
 
 from datetime import datetime
 from typing import Final

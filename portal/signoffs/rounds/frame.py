@@ -6,6 +6,9 @@ issued from that snapshot (invariant 2). The stored frame never changes: `RoundV
 correction of the addressee applied.
 
 `portal.core.letter.frame` describes the keys.
+
+A receipt shows each exhibit as a salted digest, because its description may reveal a member's work and a
+receipt cannot be redacted.
 """
 
 import secrets

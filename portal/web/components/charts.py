@@ -1,4 +1,9 @@
-"""Charts on pages: SVG drawings, captions and the underlying data table."""
+"""Charts on pages: SVG drawings, captions and the underlying data table.
+
+Charts are laid out on the server, because they must work at 320 px without JavaScript. A page holds a wide
+and a narrow version, since scaling would give 6 px text. Text width is estimated, so labels can be truncated.
+A letter's editions omit chart data, because answer times and small categories are confidential.
+"""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

@@ -2,6 +2,8 @@
 
 The database finds the rows that share a match key, and `find_shared_works` decides which are the same work.
 Private to this package.
+
+Matching is transitive, so the query is recursive.
 """
 
 from collections import Counter, defaultdict

@@ -2,6 +2,8 @@
 
 SQL rules out a cell only if it has a plain form whose key is certain, and no work has that key. Every other
 cell goes to the Python parsers, so they need no second implementation here.
+
+A new rule for normalising titles must also be added here.
 """
 
 import json

@@ -1,6 +1,10 @@
 """Scan the files of a published list: DuckDB finds the candidate rows, and `matching` judges them.
 
 Import this module only within a task or command, so that web processes do not load DuckDB.
+
+Python is too slow for billions of rows, and a copy of the matching rules in SQL would drift. DuckDB drops
+rows without judging them, so the count of invalid identifiers is a lower bound. Python also expands archives,
+to stop at a size limit, and parses irregular text.
 """
 
 # ruff: noqa: S608 - only constants and column numbers are interpolated

@@ -3,6 +3,8 @@
 Users search for any part of a title, and for Japanese titles often by two kanji, which is too short for the
 databases' trigram indexes. Each bigram in a list's texts therefore has a bitmap in which bit n is set if work
 n contains it. A search term can occur only in works that have all its bigrams.
+
+The index takes about 600 MB for 1,000,000 works.
 """
 
 import re

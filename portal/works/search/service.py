@@ -2,8 +2,10 @@
 
 Members search their own lists, and staff the latest submissions, which can hold a million works. Submitting
 stores each work's search text and builds a bigram index of the member's latest submission
-(`portal.works.search.bigram_index`). Decision 7 in docs/decisions.md explains why the
-databases' own indexes are not used.
+(`portal.works.search.bigram_index`).
+
+The databases' own indexes (FTS5 ``trigram`` and ``pg_trgm``) scan everything for a typical query of two kanji
+or kana, and would need two implementations and an extension. Smaller tables are searched with ``LIKE``.
 """
 
 from collections.abc import Iterable, Mapping, Sequence

@@ -3,6 +3,9 @@
 A submission's match keys (`portal.works.matching.keys`) are stored packed, in one row per list. Only keys
 that two members share get rows of their own: they are few, and claims need no others. Page load time
 therefore does not grow with the registry, and submitting reads each other list once, as plain integers.
+
+Indexing the 300,000 keys of 100,000 works would be the slowest part of submitting them. Their 64-bit hashes
+are compared with other members' older submissions too, because rounds keep those.
 """
 
 from collections.abc import Collection, Iterable

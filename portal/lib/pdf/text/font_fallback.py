@@ -5,6 +5,8 @@ character that no face has raises `MissingGlyphError`, and a forbidden one raise
 letter is then rejected with the string named, instead of being printed with a gap.
 
 `FontFamily` is typesetter 1, whose output must not change. `FontFamilyV2` extends it.
+
+A new script's font goes last in the chain, and verification also tries a receipt without it.
 """
 
 import re

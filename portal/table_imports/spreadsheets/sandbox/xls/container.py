@@ -1,4 +1,7 @@
-"""Read a stream from an OLE compound file, the container of legacy Excel workbooks."""
+"""Read a stream from an OLE compound file, the container of legacy Excel workbooks.
+
+olefile would add another parser to save under a hundred lines.
+"""
 
 # The subprocess imports this package as `sandbox`, so imports must be relative.
 # ruff: noqa: TID252
