@@ -1,4 +1,4 @@
-"""The script and commands in docs/verifying.md run as printed, accept a letter and reject forgeries."""
+"""docs/check_proof.py and the commands in docs/verifying.md accept a letter and reject forgeries."""
 
 import base64
 import io
@@ -27,8 +27,7 @@ SECTIONS = dict(part.split("\n", 1) for part in re.split(r"(?m)^##+ ", DOC))
 def letter(tmp_path_factory: pytest.TempPathFactory) -> Path:
     inputs = write_inputs(tmp_path_factory.mktemp("letter"))
     assert rehearse(inputs)
-    (block,) = re.findall(r"^```python\n(.*?)^```$", DOC, re.MULTILINE | re.DOTALL)
-    (inputs.out / "check.py").write_text(block, encoding="utf-8")
+    shutil.copy(ROOT / "docs" / "check_proof.py", inputs.out)
     return inputs.out
 
 
@@ -43,8 +42,9 @@ def run_script(
     folder: Path, pdf: str = "letter.public.pdf", proof: str = "letter.public.tlog-proof"
 ) -> subprocess.CompletedProcess:
     # -I hides this folder's modules and the project's: the script must not depend on Rensho.
+    # -O removes assertions, on which it must not depend either.
     return subprocess.run(
-        [sys.executable, "-I", "check.py", pdf, proof, "log.vkey"],
+        [sys.executable, "-I", "-O", "check_proof.py", pdf, proof, "log.vkey"],
         cwd=folder,
         capture_output=True,
         text=True,
@@ -61,6 +61,13 @@ def test_documented_verification_script_accepts_both_editions(letter, edition):
         r"a rehearsal and no letter\.\n",
         result.stdout,
     )
+
+
+def test_documented_verification_script_accepts_a_checkpoint_signed_by_two_log_keys(files):
+    path = files / "letter.public.tlog-proof"
+    name = (files / "log.vkey").read_text().split("+")[0]
+    path.write_text(f"{path.read_text()}— {name} {base64.b64encode(bytes(68)).decode()}\n")
+    assert run_script(files).stdout.startswith("YES:")
 
 
 def replace_bytes(path: Path, old: bytes, new: bytes) -> None:
