@@ -118,7 +118,6 @@ def test_shared_file_gets_no_second_name(correspondence_rows):
     assert db.read(service.get_delivery, correspondence_rows.one, delivery_id=key).proof == SLIP
 
 
-@pytest.mark.variation
 def test_program_shares_each_file_by_its_own_choice(app_and_letter, replies):
     app, issued = app_and_letter
     api = create_api_client(app)

@@ -39,11 +39,13 @@ from portal.signoffs.offline.service import record_offline_answer
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.rounds.deferral import DeferredSignoff
 from portal.signoffs.rounds.opening import add_to_roll
+from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.signed_works.typed_questions import TypedWorks
 from tests.support.arguments import make_offline_entry
 from tests.support.factories import configure
 from tests.support.images import make_image
-from tests.support.installations import MemoryFileStore
+from tests.support.installations import MemoryFileStore, open_test_installation
+from tests.support.letters.issued import IssuedLetterFixture
 from tests.support.members.authority import PDF
 from tests.support.queued_mail import list_mail
 from tests.support.refusals import find_unrefused
@@ -191,6 +193,26 @@ def test_late_approval_is_not_recorded_at_strict_or_for_a_company_that_has_since
     decline = decline.values(state="declined", answered_at=at + timedelta(hours=1))
     db.run(lambda session, _actor: session.execute(decline).close(), staff)
     assert find_unrefused(calls, Conflict, "has since answered or withdrawn") == {}
+
+
+def test_late_approval_is_not_recorded_for_a_supporter(database, make_scenario, tmp_path):
+    scenario = make_scenario(officers=1)
+    view = IssuedLetterFixture(scenario, open_test_installation(tmp_path / "installation"), ("Guild",)).round
+    (supporter,) = db.fetch(get_roll, view.id, supporters=True)
+    late = db.read(preview_late_round, scenario.staff, round_id=view.id)
+    entry = make_offline_entry(
+        round_id=view.id,
+        member_id=supporter.member_id,
+        source=OfflineAnswerSource("Ito Hana", "Head of Legal", Channel.telephone, scenario.staff.at),
+        decision="approve",
+        consents=CONSENTS,
+        displayed_digests=replace(scenario.shown(supporter.member_id), consents=late.consent_digest),
+        uploads=[EvidenceUpload("note.pdf", PDF)],
+        key=new_id(),
+    )
+    recorder = partial(record_offline_answer, files=MemoryFileStore())
+    with pytest.raises(NotFound, match="not asked to sign"):
+        db.run(record_late_answer, scenario.staff, recorder, TypedWorks(), entry)
 
 
 def test_signature_that_was_carried_over_cannot_be_withdrawn_in_its_old_round(issued):

@@ -15,8 +15,11 @@ from portal.correspondence.escalation.service import start_follow_up_letter
 from portal.correspondence.signatory_email import TEMPLATE
 from portal.drafting.imports.reader import import_text
 from portal.drafting.service import load_letter
+from portal.identity.models import Person
 from portal.members.invitations.service import list_invitations, revoke_invitation
+from portal.members.models import Member, Seat
 from portal.members.people import service as people
+from portal.members.people.appointments import dismiss_signer
 from portal.members.people.colleagues import CompanyPerson, get_person_entry_id
 from portal.members.people.signers import find_company_signer
 from portal.members.registry.service import load_member
@@ -25,12 +28,14 @@ from portal.sending.signers import Signer
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.link_holders import find_link_holders
 from portal.signoffs.requests.outdated_signers import settle_outdated_signers
+from portal.signoffs.requests.succession import pass_queued_cases
 from portal.signoffs.rounds.closing import cancel_round
 from tests.support.client import Page, read_form
-from tests.support.factories import configure
+from tests.support.factories import configure, make_account
 from tests.support.letters.issued import issue_or_restore
 from tests.support.people import KANA, RIN, change, edit, make_kana_contact, post_form
 from tests.support.queued_mail import list_mail
+from tests.support.rows import update
 from tests.support.scenarios.office import LETTER, Office
 from tests.support.scenarios.replacement import Replacement
 from tests.support.sessions import client_for
@@ -280,3 +285,23 @@ def test_worker_leaves_an_open_letter_that_needs_a_step_up(company):
     choices = {(company.id, KANA.email): RIN.email}
     with pytest.raises(ValidationError):
         db.run(settle_outdated_signers, company.staff, campaign_id=view.campaign_id, choices=choices)
+
+
+@pytest.mark.parametrize("obstacle", [None, "no signer", "left", "disabled"])
+def test_worker_passes_cases_only_to_a_current_members_signer_who_can_be_asked(company, obstacle):
+    company.replace_as_earlier_release()
+    at = company.staff.at
+    dismissal_id = db.run(
+        lambda session, _actor: dismiss_signer(session, company.id, KANA.email), company.staff
+    )
+    if obstacle == "no signer":
+        change(company.scenario, people.remove_person, email=RIN.email)
+        update(Seat, Seat.member_id == company.id, ended_at=at)
+    elif obstacle == "left":
+        update(Member, Member.id == company.id, left_at=at)
+    elif obstacle == "disabled":
+        make_account(RIN.email, RIN.name)
+        update(Person, Person.email == RIN.email, disabled_at=at)
+    payload = {"member_id": company.id, "dismissal_id": dismissal_id, "cases": None}
+    assert db.run(pass_queued_cases, company.staff, payload) is (obstacle is None)
+    assert company.get_holder() == (KANA if obstacle else RIN).email

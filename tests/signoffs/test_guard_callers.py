@@ -429,6 +429,18 @@ def test_supporter_cannot_propose_a_name_without_having_declared_authority(scena
     assert find_unrefused(calls, ValidationError, "Enter your job title") == {}
 
 
+def test_supporter_cannot_propose_a_name_after_the_countersignature(scenario):
+    scenario.open()
+    scenario.support("Ink Club")
+    (supporter,) = db.read(supporters.list_supporters, scenario.staff, round_id=scenario.round.id)
+    holder = get_link_holder(scenario, supporter.line.member_id, for_supporter=True)
+    scenario.carry()
+    in_round(scenario, propose_name, holder, name="Ink Club", title="Director")()
+    scenario.countersign()
+    with pytest.raises(Conflict, match="can no longer be changed"):
+        in_round(scenario, propose_name, holder, name="Ink Guild", title="Director")()
+
+
 def test_replaced_signer_cannot_declare_authority_for_a_mandate(scenario):
     scenario.open()
     member_id = scenario.member_ids[0]

@@ -8,10 +8,12 @@ from portal import db
 from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
 from portal.core.errors import Conflict, ValidationError
 from portal.drafting.imports.reader import import_text
+from portal.drafting.service import load_letter
 from portal.members.registry.service import create_member
 from portal.members.registry.validation import MemberRow
 from portal.sending.drafts import create_letter
 from portal.sending.review import build_review
+from portal.sending.signers import Signer
 from portal.signoffs import consents
 from portal.signoffs.answers.entry import parse_latin_name, wants_latin_name
 from portal.signoffs.models import Decision
@@ -23,7 +25,7 @@ from portal.signoffs.voiding.service import void_approval
 from portal.works.forms import WorkForm
 from tests.support.queued_mail import read_mail
 from tests.support.scenario import make_answer
-from tests.support.scenarios.office import JANE, LETTER, YAMADA, list_rounds, revise, set_addressee
+from tests.support.scenarios.office import JANE, LETTER, YAMADA, Office, list_rounds, revise, set_addressee
 from tests.support.sending.link_visitor import list_choices, list_signatories
 from tests.support.sending.staff_pages import open_review, press, read_review_form, reopen_review
 
@@ -77,6 +79,17 @@ def test_marked_company_stays_a_joint_issuer_when_it_is_added_to_the_registry(of
 def test_joint_issuer_must_be_a_signer(office):
     with pytest.raises(ValidationError):
         office.send(issuers=[office.members["Delta Ltd"]])
+
+
+def test_supplement_cannot_add_a_joint_issuer(app_and_letter):
+    _app, issued = app_and_letter
+    office = Office(issued.scenario.staff, {}, db.fetch(load_letter, issued.start_supplement()))
+    member_id = issued.scenario.member_ids[3]
+    signer = Signer("Company 3, Inc.", "Jane Smith", JANE, member_id=member_id)
+    with pytest.raises(ValidationError) as caught:
+        office.send([signer], rule="1", issuers=[member_id])
+    assert [problem.where for problem in caught.value.problems] == ["issuers"]
+    assert list_issuer_ids(office.send([signer], rule="1").frame) == []
 
 
 @pytest.mark.parametrize("naming", ["addressee", pytest.param("unnamed", marks=pytest.mark.variation)])

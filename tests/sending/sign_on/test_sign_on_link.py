@@ -3,11 +3,14 @@
 import pytest
 
 from portal import db
+from portal.core.errors import Conflict
 from portal.signoffs import service as signoffs
-from portal.signoffs.rounds.closing import cancel_round
+from portal.signoffs.rounds.closing import abandon_letter, cancel_round
 from portal.signoffs.rounds.progress import list_rounds_to_report
 from portal.signoffs.sign_on import links
+from tests.support.factories import configure
 from tests.support.queued_mail import read_emails
+from tests.support.scenario import STRICT
 from tests.support.sending.sign_on import SignOnVisitor
 from tests.support.sending.staff_pages import open_review, press, read_review_form
 
@@ -116,6 +119,30 @@ def test_sign_on_link_is_rejected_at_strict_assurance(office_site, office):
     )
     assert all(text in page for text in ("not available at the “Strict”", "Ports only."))
     assert not office.column("SELECT id FROM round")
+
+
+@STRICT
+def test_link_cannot_be_opened_for_a_strict_draft_or_a_letter_that_was_sent_at_strict(scenario):
+    with pytest.raises(Conflict, match="“Strict”"):
+        db.run(links.open_link, scenario.staff, letter_id=scenario.letter_id)
+    scenario.open()
+    configure(assurance="standard")
+    with pytest.raises(Conflict, match="“Strict”"):
+        db.run(links.open_link, scenario.staff, letter_id=scenario.letter_id)
+
+
+def test_link_cannot_be_opened_for_a_supplement(app_and_letter):
+    _app, issued = app_and_letter
+    letter_id = issued.start_supplement()
+    with pytest.raises(Conflict, match="cannot have a sign-on link"):
+        db.run(links.open_link, issued.scenario.staff, letter_id=letter_id)
+
+
+def test_link_closes_when_its_letter_is_discarded(office):
+    db.run(links.open_link, office.staff, letter_id=office.letter.id)
+    assert db.fetch(links.is_link_open, office.letter.id)
+    db.run(abandon_letter, office.staff, letter_id=office.letter.id)
+    assert not db.fetch(links.is_link_open, office.letter.id)
 
 
 @pytest.mark.variation

@@ -6,11 +6,12 @@ import pytest
 
 from portal import db
 from portal.campaigns.declines import is_hidden_from
-from portal.campaigns.participation import ensure_joined
+from portal.campaigns.participation import ensure_joined, invite_members
 from portal.core.errors import Conflict, NotFound
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.corrections import publish_editorial_revision
+from portal.drafting.models import Letter
 from portal.letters import supplements
 from portal.letters.models import Issue
 from portal.letters.pdf.certificate import render_certificate_pdf
@@ -20,6 +21,7 @@ from portal.people.member_merge import merge_members, preview_member_merge
 from portal.rehearsal import scenario
 from portal.sending import service as sending
 from portal.sending.signers import Signer
+from portal.signoffs.answers.participation import get_own_stage
 from portal.signoffs.corrections import edits
 from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.requests import dispatch
@@ -30,6 +32,8 @@ from portal.signoffs.requests.tokens import create_links
 from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.rounds.roll import build_roll
 from tests.support.actors import make_actor
+from tests.support.rows import update
+from tests.support.scenarios.office import circulate
 from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sending.sign_on import Desk
 from tests.support.sending.staff_pages import FOUR, Unticking
@@ -144,6 +148,26 @@ def test_dropped_company_keeps_only_its_last_draft(letter):
     later = letter.round.deadline
     assert db.fetch(is_hidden_from, campaign_id, [letter.acme], changed_at=later, is_public=True)
     assert letter.list_emails() == ["signoffs/request", "signoffs/dropped"]
+
+
+def test_dropped_company_opens_a_draft_only_if_it_was_sent_one(office):
+    circulate(office)
+    letter, asked, unasked = office.letter, office.members[ACME], office.members["Delta Ltd"]
+    db.run(invite_members, office.staff, campaign_id=letter.campaign_id, member_ids=[unasked], notify=False)
+    update(Letter, dropped=dict.fromkeys((asked, unasked), office.staff.at.isoformat()))
+    assert db.read(get_own_stage, make_actor(Role.manager, member_id=asked), letter_id=letter.id)
+    with pytest.raises(NotFound):
+        db.read(get_own_stage, make_actor(Role.manager, member_id=unasked), letter_id=letter.id)
+
+
+def test_company_cannot_open_its_letter_by_a_round_that_did_not_ask_it(office):
+    first = office.send()
+    db.run(cancel_round, office.staff, round_id=first.id, reason="A company is missing.")
+    second = office.send("Delta GmbH, Dora Delta, dora@delta.example")
+    user = make_actor(Role.manager, member_id=office.members["Delta GmbH"])
+    assert db.read(get_own_stage, user, round_id=second.id).round_id == second.id
+    with pytest.raises(NotFound):
+        db.read(get_own_stage, user, round_id=first.id)
 
 
 def test_boxes_are_fixed_while_the_round_continues(letter):

@@ -111,6 +111,24 @@ def test_name_survives_a_detour_and_is_confirmed_after_a_revision(app, office, v
     assert list_signatories(app, office)[0]["signer"]["name"] == "Jane Smith"
 
 
+def test_link_shows_the_remembered_person_before_signing_a_revision(app, office, visit):
+    office.send(letter_options=SIGNERS)
+    visit().sign(**PRESIDENT)
+    revise(office)
+    jane = visit().sign()
+    assert list_choices(jane, "printed_name") == ["Ada Quill"]
+    assert list_signatories(app, office) == []
+
+
+def test_link_shows_the_remembered_title_before_printing_it(app, office, visit):
+    office.send(letter_options=SIGNERS)
+    visit().sign(title="Counsel")
+    revise(office)
+    jane = visit().sign(title="", needs_title=None)
+    assert list_choices(jane, "title") == ["Counsel"]
+    assert list_signatories(app, office) == []
+
+
 def test_prepared_answer_offers_its_name_to_the_signer(office, visit):
     view = office.send(letter_options=SIGNERS)
     db.run(

@@ -48,7 +48,6 @@ def test_signer_corrects_their_name_only_with_a_code(app, case):
     assert not case.list_warnings()
 
 
-@pytest.mark.variation
 def test_correction_is_offered_after_the_code_for_a_revised_letter_and_can_be_cleared(app, office, case):
     LinkVisitor(app).start_session().press("Approve and sign", signer_name=NEW, **ANSWER)
     revise(office, lines=case.lines)

@@ -12,7 +12,7 @@ from portal.config.settings import ROOT
 from portal.lib.title_keys import get_title_prefix
 from portal.signoffs import service as signoffs
 from portal.signoffs.disclosure.matcher import Matcher, PrefixCollector
-from portal.signoffs.disclosure.notices import get_mention_notice
+from portal.signoffs.disclosure.notices import get_mention_notice, list_unconsented_mentions
 from portal.signoffs.models import Visibility
 from portal.signoffs.rounds.queries import get_roll
 from portal.works.models import TitleIndex
@@ -20,6 +20,8 @@ from portal.works.submissions import title_index
 from tests.bench.query_counter import count_queries
 from tests.support.app import client_of
 from tests.support.disclosure import Campaign
+from tests.support.scenario import CONSENTS
+from tests.support.scenarios import works_lists
 
 TITLES = ("X", "Up", "Éa!", "R&D", "Ｔｏｍ & Jerry", "Starfall Odyssey", "海", "ｶﾞﾝﾊﾞﾚ", "星降る夜の物語と海")
 TEXT = "“x”, *UP*, “ea”, “R and D”, “tom&jerry”, Star-fall ODYSSEY, 「海」「ガンバレ」『星降る夜の物語と海』"
@@ -134,3 +136,20 @@ def test_member_is_notified_of_a_title_without_its_volume(campaign, monkeypatch)
         )
 
     assert {mention.term for mention in db.read(search, scenario.staff).in_text} == {"Ebb (1)"}
+
+
+@pytest.mark.parametrize("is_joint", [False, True])
+@pytest.mark.parametrize("choice", [{}, {"listing": "addressee"}, {"naming": "addressee"}], ids=str)
+def test_title_in_the_text_needs_every_owner_to_be_named_and_listed_publicly(scenario, choice, is_joint):
+    work = works_lists.SECRET
+    if is_joint:
+        works_lists.share(scenario, work)
+    else:
+        works_lists.submit(scenario, 0, work)
+    scenario.publish(change=lambda _code, text: f"{text.rstrip()} We found copies of “{work.title}”.\n")
+    view = scenario.open()
+    scenario.sign(0, consents=CONSENTS | choice)
+    if is_joint:
+        scenario.sign(1)
+    named = db.fetch(list_unconsented_mentions, view, scenario.staff.at)
+    assert [item.member_id for item in named] == (scenario.member_ids[:1] if choice else [])

@@ -25,9 +25,11 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.endings import settle_ending
 from portal.signoffs.requests.recipients import list_round_recipients
 from tests.support.actors import proven_invitee
-from tests.support.factories import PASSWORD
+from tests.support.factories import PASSWORD, configure, make_account
 from tests.support.letters.issued import issue_open_vote
+from tests.support.people import RIN
 from tests.support.queued_mail import read_secret
+from tests.support.rows import update
 from tests.support.scenario import create_test_campaign
 from tests.support.scenarios.link_signer import get_signer_actor
 from tests.support.sessions import client_for
@@ -213,3 +215,18 @@ def test_request_for_works_ends_when_the_signer_is_removed(app, vote, removed):
         db.run(settle_ending, vote.staff, member_id=seat.member_id, email_key=seat.email.lower())
     with pytest.raises(NotFound):
         start_code_session(token)
+
+
+@pytest.mark.parametrize("obstacle", [None, "strict", "two people", "disabled"])
+def test_open_letter_does_not_pass_to_a_successor_who_needs_a_step_up_or_is_disabled(draft, obstacle):
+    vote = open_vote(draft, "strict" if obstacle == "strict" else "standard")
+    member_id = vote.member_ids[0]
+    send_request(vote)
+    db.run(remove_person, vote.staff, member_id=member_id, email=EMAIL)
+    configure(two_people=obstacle == "two people")
+    if obstacle == "disabled":
+        make_account(RIN.email, RIN.name)
+        update(Person, Person.email == RIN.email, disabled_at=vote.staff.at)
+    db.run(settle_ending, vote.staff, member_id=member_id, email_key=EMAIL, successor=RIN)
+    holders = db.fetch(requests.get_case_signers, vote.campaign_id)
+    assert [holder.email for holder in holders.values()] == ([] if obstacle else [RIN.email])

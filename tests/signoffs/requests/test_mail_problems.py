@@ -6,13 +6,17 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.notifications.failures.resend import FailedEmail
 from portal.notifications.models import Message
 from portal.signoffs.forms.links import LinkForm
+from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.failed_emails import reissue_request_email
 from portal.web.form_recovery import capture_form
 from tests.support.client import submit
+from tests.support.queued_mail import list_message_rows
 from tests.support.scenarios.link_signer import get_signer_actor
 from tests.support.sessions import client_for, client_with
-from tests.support.signoffs.requests import EMAIL, send_request, sign, start_code_session
+from tests.support.signoffs.requests import EMAIL, manage, send_request, sign, start_code_session
 
 DELAYED = "Email is delayed at the moment."
 
@@ -69,6 +73,25 @@ def test_status_names_the_mailbox_that_returned_a_request(app, vote):
     page = client_for(app, vote.staff.person_id).get(f"/rounds/{vote.round.id}", follow_redirects=True).text
     assert f"Sent to {EMAIL}, but returned" in page
     assert page.count("kim@company.example (550)") == len(vote.member_ids)
+
+
+@pytest.mark.parametrize("change", [None, "reminded", "replaced", "answered"])
+def test_failed_request_is_sent_again_only_if_it_is_the_latest_and_awaits_an_answer(vote, change):
+    def list_requests():
+        return list_message_rows(Message.recipient == EMAIL, Message.template == "signoffs/request")
+
+    send_request(vote)
+    (row,) = list_requests()
+    update_messages(state="failed", secret=None)
+    if change == "reminded":
+        manage(vote, requests.remind_request)
+    elif change == "replaced":
+        send_request(vote, "successor@company.example")
+    elif change == "answered":
+        vote.sign(0)
+    before = len(list_requests())
+    is_resent = db.run(reissue_request_email, vote.staff, FailedEmail(row.key, row.template, row.context))
+    assert (is_resent, len(list_requests()) - before) == ((False, 0) if change else (True, 1))
 
 
 def test_recovered_input_omits_hidden_codes(app):

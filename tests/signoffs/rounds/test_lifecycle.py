@@ -294,6 +294,15 @@ def test_freezing_letter_rechecks_quorum(scenario, monkeypatch):
         scenario.freeze()
 
 
+def test_countersigning_rechecks_quorum(scenario, monkeypatch):
+    scenario.open("2/3")
+    scenario.carry(0, 1)
+    monkeypatch.setattr("portal.signoffs.answers.service.return_if_quorum_lost", lambda *_, **__: None)
+    scenario.withdraw(0)
+    with pytest.raises(Conflict, match="quorum is no longer met"):
+        scenario.countersign()
+
+
 # --- Reservations ---
 
 

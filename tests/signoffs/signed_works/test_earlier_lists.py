@@ -35,7 +35,7 @@ from portal.works.submissions.service import load_submission_rows, submit_list
 from tests.signoffs.views.browsing import Tab, open_link, sign
 from tests.support.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
 from tests.support.scenarios.link_signer import read_secrets
-from tests.support.scenarios.voting_site import Site
+from tests.support.scenarios.voting_site import SIGN, Site
 from tests.support.signoffs.requests import EMAIL, open_vote, send_request, set_invited
 from tests.support.worker import run_worker
 from tests.support.works.sample_lists import list_matches
@@ -279,7 +279,6 @@ def test_titles_that_staff_typed_are_shown_if_the_company_has_since_started_its_
     assert "Cloud Station" in page.partition("Your input")[2]
 
 
-@pytest.mark.integration
 def test_marked_works_of_a_reused_list_are_shown_before_signing(site, monkeypatch):
     monkeypatch.setattr("portal.signoffs.answers.signing_page.list_marked_titles", lambda *_: ["Moon"])
     start_next_case(site)
@@ -394,7 +393,6 @@ def test_inherited_limit_is_shown_each_time_and_lifted_with_one_choice(site):
     assert find_offer(site).limit == "public"
 
 
-@pytest.mark.integration
 def test_unsubmitted_list_is_replaced_only_on_request(site):
     start_next_case(site)
     stale = reach_choice(site)
@@ -499,7 +497,6 @@ def test_existing_list_is_shown_before_typed_titles_are_added(site, is_submitted
     assert list_signed_works(site) == {"Moon": "public", "Secret Sequel": "withheld", "Sun": "public"}
 
 
-@pytest.mark.integration
 def test_withheld_typed_title_in_the_text_is_shown_before_signing(site, monkeypatch):
     start_next_case(site)
     load, subject = notices._load_text, {"subject": {"en": "Copies of “The Salt Meadow”"}}
@@ -507,6 +504,16 @@ def test_withheld_typed_title_in_the_text_is_shown_before_signing(site, monkeypa
     page = sign(open_link(site), works_titles="The Salt Meadow", naming="unnamed")
     page = page.press("Sign with these details")  # Without the earlier list.
     assert "Copies of" in page.text
+    assert get_answer(site) is None
+
+
+def test_passkey_does_not_sign_titles_that_were_typed_with_it(site):
+    start_next_case(site)
+    path = f"/rounds/{site.scenario.round.id}/sign"
+    fields = {"title": "Counsel", "works_titles": "Sun", "works_choice": "none"}
+    page = site.post(site.member(0), path, 200, passkey="{}", **SIGN | fields)
+    assert "Sign with these details" in page.text
+    assert db.fetch(get_latest_submission, **scope(site)).count == 1
     assert get_answer(site) is None
 
 
