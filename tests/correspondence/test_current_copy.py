@@ -7,7 +7,9 @@ import zipfile
 from dataclasses import replace
 
 import lxml.html
+import pypdfium2
 import pytest
+import time_machine
 
 from portal import db
 from portal.core.actor import RequestGrant
@@ -25,6 +27,7 @@ from portal.notifications.mailer import get_mailer
 from portal.people import member_merge
 from portal.signoffs.answers.service import withdraw_signoff
 from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.requests.service import get_case_signers
 from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.queries import get_roll
 from tests.support.app import client_of
@@ -241,6 +244,28 @@ def test_late_signer_gets_letter_supplement_and_copy(app, make_scenario):
         assert find_companies(read_pdf(signer.get(find_link(signer, page, label)))) == companies
     scenario.withdraw(2)
     assert app.test_client().get(path).status_code == 404
+
+
+def test_emailed_link_gives_an_unpublished_addition_only_to_a_company_that_signs(app_and_letter):
+    app, issued = app_and_letter
+    signers = db.fetch(get_case_signers, issued.scenario.campaign_id)
+
+    def list_printed(member):
+        request = signers[issued.member(member).member_id]
+        values = {"issue_id": issued.letter.id, "signature_request_id": request.id}
+        path = build_download_context(issued.installation, values)["download_path"]
+        with time_machine.travel(issued.scenario.staff.at):  # The links have since expired.
+            response = app.test_client().get(f"{path}?current=1")
+        if response.status_code == 404:
+            return None
+        pages = pypdfium2.PdfDocument(response.data)
+        return find_companies(" ".join(page.get_textpage().get_text_range() for page in pages))
+
+    issued.run(supplements.withdraw_name, issued.member(2))
+    issued.issue_supplement(3)
+    assert list_printed(5) is None
+    publish(issued)
+    assert (list_printed(0), list_printed(5)) == ({0, 3}, {0})
 
 
 @pytest.mark.integration
