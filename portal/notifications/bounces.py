@@ -1,4 +1,11 @@
-"""Process bounce reports and mark the messages they refer to as bounced."""
+"""Process bounce reports and mark the messages they refer to as bounced.
+
+A report is matched by the returned ``X-Rensho-Message-Id`` header (Amazon SES replaces the Message-ID), then
+by the Message-ID. One that returns neither is matched to the last email sent to that recipient in the week
+before its date. ``rensho bounces`` also matches by recipient if the Message-ID is unknown or the email is
+older than a week. An address that differs only in its domain counts as the same mailbox. Over IMAP, an
+unreadable message is retried at each check.
+"""
 
 import re
 from collections.abc import Iterable

@@ -3,6 +3,11 @@
 The worker leases each message for one attempt and sends it outside any transaction. If the worker dies, the
 message is sent again with the same Message-ID, so that mail clients show it only once. The letter to its
 recipient is the exception: see `portal.notifications.copies`.
+
+With SMTP, an attempt waits 10 seconds to connect and 45 for each reply. The letter to its recipient, and each
+copy, waits ten minutes for its last reply on either transport, and delays no other email. Any other
+unconfirmed email pauses the queue, gets a second attempt, and then fails. While the queue is paused, one
+email is tried at intervals that grow from 10 seconds to 15 minutes.
 """
 
 import logging
