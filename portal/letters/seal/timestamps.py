@@ -6,6 +6,9 @@ is no substitute: the letter then states that its time is not certified.
 An authority's URL may contain a secret in any part, so logs and errors name only its host.
 
 This module loads `portal.letters.seal.signing_library`, so import it inside functions only.
+
+If an authority limits requests (HTTP 429, or 503 with ``Retry-After``), the worker waits up to a minute
+before trying the next.
 """
 
 import asyncio

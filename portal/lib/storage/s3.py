@@ -5,6 +5,8 @@ one. This is safe: only the operator sets the endpoint, and object names are dig
 
 obstore (6 MB) has a whole-request timeout and bounded retries. boto3 takes 18 MB and five more packages, and
 minio is rarely released.
+
+A slow download may take ten minutes, and a large upload two minutes for each 5 MiB.
 """
 
 from collections.abc import Iterator

@@ -1,6 +1,8 @@
 """Copy the newest signed checkpoint to the backup folder.
 
 After the data is lost, the copy shows how far the log had grown since the last backup.
+
+The copy follows the log within seconds.
 """
 
 import logging

@@ -1,6 +1,7 @@
 """Notice that the disk may have gone back in time, and take an administrator's answer.
 
 `portal.audit.hold` describes what waits meanwhile. After a Yes, `recovery.recover_in_place` ends the hold.
+An interrupted recovery is resumed.
 
 On a restored disk, ``checkpoint.last`` goes back too, and the only remaining sign looks the same as a power
 cut, so a person must decide. If the disk was restored, the old key signs the entries from before the hold,

@@ -3,6 +3,8 @@
 A backup's name starts with a hash of the installation's id, so installations that share a folder never delete
 each other's backups. An installation that was restored from a backup has a new id, and leaves those of the
 original alone. A backup from the period that a recovery lost is never deleted.
+
+After a recovery in place, backups on the data's disk that are older than the restored data are deleted.
 """
 
 import logging

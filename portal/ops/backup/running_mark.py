@@ -2,6 +2,8 @@
 
 A copy of the disk that was taken meanwhile has the mark too, which shows how old the copy is. The file is
 outside the keys folder, so it is in no backup.
+
+The time is written to ``RENSHO_DATA/running`` every minute, until the portal stops cleanly.
 """
 
 from contextlib import suppress

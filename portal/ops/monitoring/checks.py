@@ -1,6 +1,11 @@
 """The system checks, shared by ``rensho doctor`` and the status page.
 
 Quick checks only read a few rows. Full checks write a test file, make connections or read all data.
+
+A check fails if a job keeps failing, the seal is unusable or revoked, a backup has failed, is late or lacks
+files, or email cannot be sent. There are warnings about week-old work without a backup, an expiring seal,
+backups without keys (the command only), work that has waited 15 minutes (email: an hour), and an email server
+with a local base URL, whose links members cannot open.
 """
 
 import shutil

@@ -1,4 +1,7 @@
-"""WSGI middleware that assigns a request id, and logs and times every request."""
+"""WSGI middleware that assigns a request id, and logs and times every request.
+
+A trusted proxy's id is used in lower case, without hyphens. Scheduled jobs have ids of their own.
+"""
 
 import logging
 import re

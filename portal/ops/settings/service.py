@@ -2,6 +2,9 @@
 
 Stored values go through the same readers as environment variables. They are read from the database when they
 are needed, so a change reaches every process at once and pages that do not need them run no extra query.
+
+Changes need step-up authentication. Secrets are never shown again, and must be re-entered when the server or
+account changes. If stored values cannot be decrypted, ``rensho doctor`` fails.
 """
 
 from collections.abc import Mapping
