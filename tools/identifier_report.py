@@ -4,6 +4,10 @@ Valid numbers are generated for each scheme. Every character is replaced by ever
 pair of different adjacent characters is swapped. A typo is detected if
 `portal.works.fields.identifiers.parse_identifier` rejects it. docs/reference/identifiers.md has the
 results for 1,000 numbers per scheme.
+
+ISBN-13, ISMN and GTIN miss transposed digits that differ by 5, such as 16 and 61. ISWC misses that only in
+its last two digits, but also misses an error of 5 in position 2, 4, 6 or 8 and an even error in position 5.
+ISAN, EIDR and GRid miss one in 36 transpositions of characters that are consecutive in the cycle 0–9, A–Z.
 """
 
 import random

@@ -1,4 +1,7 @@
-"""Export a campaign's tables as CSV: the board directly, or all tables as a ZIP in a background task."""
+"""Export a campaign's tables as CSV: the board directly, or all tables as a ZIP in a background task.
+
+`write_board_csv` has its own columns, not those of `portal.status.company_table`.
+"""
 
 from collections.abc import Callable, Collection, Iterable, Mapping
 from datetime import datetime

@@ -5,6 +5,8 @@ A page that shows the form again stores its files as pending uploads, and sends 
 A token finds its file only in the same session and at the same path. Public pages keep no files.
 
 A view whose page already carries a file's content closes the upload, which is then not kept.
+
+Verify, restoring, the seal's certificate and pages before an emailed code keep no files either.
 """
 
 import io

@@ -4,6 +4,9 @@ A member that has changed its works list since it signed is reminded too, until 
 
 Senders lock the round's row. This prevents duplicate reminders from concurrent workers or users, and
 reminders to a member that has just answered.
+
+Only companies without a signature request get ``templates/mail/signoffs/reminder.txt``. The others get the
+request's template.
 """
 
 from collections import Counter

@@ -1,6 +1,9 @@
 """Present an uncompressed file of any supported format as a DuckDB query.
 
 Columns are addressed by position. Paths, separators and JSON keys are bound parameters, never SQL.
+
+Line numbers continue across files. In well-formed text over 4 MiB, they omit blank lines and line breaks
+within cells.
 """
 
 # ruff: noqa: S608 - only constants and column numbers are interpolated
