@@ -67,7 +67,8 @@ def require_shareable(
 
     *texts* maps each field's name to a string or JSON value. Leave out the files that the reader's edition
     prints. If a passage that may be a secret was not kept, raise `UnconfirmedPassagesError` for a page, and
-    `ValidationError` for a program. Both reveal the secret, so pass only what staff wrote or uploaded.
+    `ValidationError` for a program, or for staff who went back to the form. Both reveal the secret, so pass
+    only what staff wrote or uploaded.
     """
     search = SecretSearch(session, campaign_id, reader)
     values = [*texts.items(), *((file.field, f"{file.name}\n{file.text or ''}") for file in files)]
@@ -138,7 +139,8 @@ def _require_kept(search: SecretSearch, actor: Actor | None, found: list[tuple[A
     if unkept := [
         problem for _value, problem in found if not (actor and problem.digest in actor.kept_passages)
     ]:
-        raise UnconfirmedPassagesError(unkept) if actor and actor.is_interactive else ValidationError(unkept)
+        can_ask = actor and actor.is_interactive and UnconfirmedPassagesError.BACK not in actor.kept_passages
+        raise UnconfirmedPassagesError(unkept) if can_ask else ValidationError(unkept)
     for value, problem in found:
         assert actor is not None
         subject = _name_decision(campaign_id, _get_scope(reader, value), problem.digest)

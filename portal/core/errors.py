@@ -50,6 +50,8 @@ class UnconfirmedPassagesError(Exception):
     """Staff must edit or keep these passages. It is no `PortalError`, so that no view catches it."""
 
     code: ClassVar[str] = "unconfirmed"
+    BACK: ClassVar[str] = "back"
+    """The answer, instead of a digest, that shows the form again with the passages as its errors."""
 
     def __init__(self, problems: Iterable[PassageError]) -> None:
         super().__init__(self.code)

@@ -50,7 +50,7 @@ def set_file_shared(
     if entry.void_reason:
         raise Conflict(msg("This entry has been voided."))
     if is_shared:
-        files = [sharing.SharedFile("file", file.name, text)]
+        files = [sharing.SharedFile("is_file_shared", file.name, text)]
         sharing.require_shareable(session, actor, campaign_id, MEMBERS, {}, files)
         session.merge(SharedEntryFile(entry_id=entry_id, digest=digest))
     else:

@@ -5,6 +5,7 @@ The use case has been rolled back. The page holds the whole form, and posts it a
 
 from flask import Flask, g, render_template, request
 from flask.typing import ResponseReturnValue
+from wtforms import BooleanField, FileField, SelectMultipleField
 
 from portal.core.errors import UnconfirmedPassagesError
 from portal.web.context import SAFE_METHODS, current_actor
@@ -25,12 +26,15 @@ def _read_answer() -> None:
 
 
 def _render_question(error: UnconfirmedPassagesError) -> ResponseReturnValue:
-    fields = {str(problem.where) for problem in error.problems} & request.form.keys()
+    fields = {str(problem.where): find_form_field(str(problem.where)) for problem in error.problems}
+    choosers = (BooleanField, FileField, SelectMultipleField)
+    files = {name for name, field in fields.items() if isinstance(field, choosers)}
     page = render_template(
         "keep_or_edit.html",
         problems=error.problems,
         saved_form=capture_form(with_files=True),
-        editable={name: find_form_field(name) for name in fields},
+        editable={name: fields[name] for name in (fields.keys() - files) & request.form.keys()},
+        back_to_form=error.BACK if files else "",
         back=get_return_path(),
     )
     return page, 422

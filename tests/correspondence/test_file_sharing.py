@@ -86,6 +86,16 @@ def test_file_with_a_withheld_name_is_shared_only_if_staff_keep_it(replies):
     assert replies.download() == [SECRET]
 
 
+@pytest.mark.variation
+def test_question_about_a_file_leads_back_to_the_filled_form(replies):
+    form = click(replies.staff, replies.record(SECRET, is_file_shared="y"), "Change the files")
+    assert replies.download() == []
+    assert "cannot be named to other companies" in form.text
+    click(replies.staff, form, "Record response", is_file_shared="")
+    assert replies.download() == [None]
+    assert replies.staff.get(f"/responses/{replies.list_ids()[0]}/file").data == SECRET
+
+
 def test_file_name_is_searched_only_when_the_file_is_shared(replies):
     issued, staff = replies.issued, replies.issued.scenario.staff
     replies.record(b"harmless", name="Company 1, Inc. reply.txt")
