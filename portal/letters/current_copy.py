@@ -142,8 +142,10 @@ def describe_coalition(projection: Projection, total: int) -> dict[str, Any] | N
     return {**sealed, "total": total, "categories": [], "flagships": []} if sealed and total else None
 
 
-def render_copy(copy: CurrentCopy | None, get_file: Callable[[str], bytes]) -> tuple[bytes, str]:
-    """Return the PDF and its file name, or raise `NotFound` for None. Call it outside a transaction."""
+def render_copy(
+    copy: CurrentCopy | None, get_file: Callable[[str], bytes], language: str = ""
+) -> tuple[bytes, str]:
+    """Return the PDF and its name in *language*. Raise `NotFound` for None. Call it outside a transaction."""
     if copy is None:
         raise NotFound(
             msg(
@@ -152,11 +154,12 @@ def render_copy(copy: CurrentCopy | None, get_file: Callable[[str], bytes]) -> t
             )
         )
     with _rendering:  # Simultaneous requests for a new list render it once.
-        return _render(copy, get_file)
+        pdf, names = _render(copy, get_file)
+    return pdf, names.get(language, names[""])
 
 
 @lru_cache(maxsize=8)
-def _render(copy: CurrentCopy, get_file: Callable[[str], bytes]) -> tuple[bytes, str]:
+def _render(copy: CurrentCopy, get_file: Callable[[str], bytes]) -> tuple[bytes, dict[str, str]]:
     return _render_record(db.fetch(_build_record, copy), copy, get_file)
 
 
@@ -164,15 +167,19 @@ def render_copy_in_transaction(
     session: Session, copy: CurrentCopy, get_file: Callable[[str], bytes]
 ) -> tuple[bytes, str]:
     """Return what `render_copy` does, for a use case that sends the copy."""
-    return _render_record(_build_record(session, copy), copy, get_file)
+    pdf, names = _render_record(_build_record(session, copy), copy, get_file)
+    return pdf, names[""]
 
 
 def _render_record(
     record: Projection, copy: CurrentCopy, get_file: Callable[[str], bytes]
-) -> tuple[bytes, str]:
+) -> tuple[bytes, dict[str, str]]:
+    """Return the PDF and its file name by language. The recipient's name for it is under an empty key."""
     without_exhibits: Projection = {**record, "exhibits": ()}
     pictures = load_record_images(without_exhibits, get_file)
-    return render_copy_pdf(record, pictures), build_file_name(record, f" ({copy.day}).pdf")
+    suffix = f" ({copy.day}).pdf"
+    names = {code: build_file_name(record, suffix, language=code) for code in ("", *record["languages"])}
+    return render_copy_pdf(record, pictures), names
 
 
 def _build_record(session: Session, copy: CurrentCopy) -> Projection:

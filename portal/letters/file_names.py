@@ -13,12 +13,13 @@ _SEPARATORS: Final = re.compile(r'[\s<>:"/\\|?*%;]+')
 _MAX_SUBJECT_BYTES: Final = 90
 
 
-def build_file_name(projection: Projection, suffix: str = ".pdf") -> str:
+def build_file_name(projection: Projection, suffix: str = ".pdf", *, language: str = "") -> str:
     """Return a name such as ``FCA-2026-0001 Use of our works (confidential).pdf`` for an edition.
 
-    It is in the recipient's language for every reader, so that all copies have the same name.
+    It is in the reader's *language* if the letter has it, and otherwise in the recipient's.
     """
-    language = _get_language(projection)
+    if language not in projection["languages"]:
+        language = _get_language(projection)
     name = _build_stem(projection["reference"], projection["subject"], language)
     if is_confidential(projection):
         name = msg("%(name)s (confidential)", name=name).render(language)

@@ -32,3 +32,10 @@ PROJECTION = {
 )
 def test_file_is_named_after_the_reference_and_subject(changes, expected):
     assert build_file_name(PROJECTION | changes) == expected
+
+
+def test_reader_gets_the_name_in_their_own_language_if_the_letter_has_it():
+    japanese = PROJECTION | {"confidential": True, "languages": ["ja"], "prevails": "ja"}
+    assert build_file_name(japanese, language="en") == "A-1 要望書（非公開）.pdf"
+    bilingual = japanese | {"languages": ["ja", "en"]}
+    assert build_file_name(bilingual, language="en") == "A-1 Our works (confidential).pdf"

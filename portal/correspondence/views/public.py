@@ -142,7 +142,8 @@ def letter_pdf(reference: str) -> ResponseReturnValue:
     digest, files = edition.file_digest, current_files()
     if "thumbnail" in request.args:
         return send_thumbnail(digest, lambda: files.get(digest))
-    return make_download_response(files.get(digest), build_file_name(edition.projection), "application/pdf")
+    name = build_file_name(edition.projection, language=current_language())
+    return make_download_response(files.get(digest), name, "application/pdf")
 
 
 @public(bp, "/letters/<reference>/current.pdf")
@@ -150,7 +151,7 @@ def letter_copy(reference: str) -> ResponseReturnValue:
     """Download the unsealed copy of a published letter with its current signatories."""
     issue = _get_published_letter(reference).issue
     copy = db.read(current_copy.find_copy_for, current_actor(), issue_id=issue.id)
-    data, name = current_copy.render_copy(copy, current_files().get)
+    data, name = current_copy.render_copy(copy, current_files().get, current_language())
     return make_download_response(data, name, "application/pdf")
 
 

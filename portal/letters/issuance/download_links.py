@@ -70,4 +70,4 @@ def resolve_download(
     issue_id, member_id = _resolve_token(session, actor, token, installation)
     edition = "addressee" if member_id in list_addressee_edition_readers(session, issue_id) else "public"
     row = session.get_one(Edition, (issue_id, edition))
-    return build_file_name(row.projection), row.file_digest
+    return build_file_name(row.projection, language=actor.language), row.file_digest

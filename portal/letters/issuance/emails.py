@@ -31,10 +31,6 @@ from portal.signoffs.sign_on.links import is_link_open
 def notify_issued(session: Session, actor: Actor, issue: Issue, editions: Iterable[EditionView]) -> None:
     """Queue one email per recipient, with the fullest edition that the recipient may read attached."""
     views = {view.edition: view for view in editions}
-    attachments = {
-        name: outbox.MailAttachment(build_file_name(view.projection), "application/pdf", view.file_digest)
-        for name, view in views.items()
-    }
     signatory_ids = {signatory["member"] for signatory in list_all_named(issue.record)}
     readers = list_addressee_edition_readers(session, issue.id)
     # A member can be merged before the letter is sealed. Only the merge target's users inherit its access.
@@ -47,7 +43,7 @@ def notify_issued(session: Session, actor: Actor, issue: Issue, editions: Iterab
     approver_ids = _list_last_approvers(session, issue) - signatory_ids
     senders = list_active_seats(session, None, *POLICY[Permission.delivery_record].roles)
     sender_ids = {seat.id for seat in senders if issue.record["addressee"]["names"]}
-    originals = _attach_original(session, issue)
+    originals = _list_originals(session, issue)
     emails = []
     for member_id, recipient in iter_recipients(session, issue.round_id):
         by_link = isinstance(recipient, RequestedSigner)
@@ -72,19 +68,24 @@ def notify_issued(session: Session, actor: Actor, issue: Issue, editions: Iterab
             "has_signed": member_id in signatory_ids,
             "signature_request_id": recipient.id if by_link else None,
         }
-        files = [] if is_withheld else [*(originals if is_signatory else ()), attachments[edition]]
+        attached = [] if is_withheld else [*(originals if is_signatory else ()), views[edition]]
+        files = [_attach(one, recipient.language) for one in attached]
         emails.append(
             CompanyEmail(f"letters/issued:{issue.id}:{recipient.id}", recipient, context, attachments=files)
         )
     email_company(session, actor, "letters/issued", emails)
 
 
-def _attach_original(session: Session, issue: Issue) -> list[outbox.MailAttachment]:
+def _attach(edition: Edition | EditionView, language: str) -> outbox.MailAttachment:
+    name = build_file_name(edition.projection, language=language)
+    return outbox.MailAttachment(name, "application/pdf", edition.file_digest)
+
+
+def _list_originals(session: Session, issue: Issue) -> list[Edition]:
     """Return the public edition of the letter that *issue* supplements, if any."""
     if "supplements" not in issue.record:
         return []
-    row = session.get_one(Edition, (get_original(session, issue).id, "public"))
-    return [outbox.MailAttachment(build_file_name(row.projection), "application/pdf", row.file_digest)]
+    return [session.get_one(Edition, (get_original(session, issue).id, "public"))]
 
 
 def _list_last_approvers(session: Session, issue: Issue) -> set[str]:

@@ -85,7 +85,7 @@ def render_draft(actor: Actor, *, round_id: str, edition: str, installation: Ins
         images.load_record_images(projection, installation.files.get),
         installation.files.get,
     )
-    return DraftPdf(pdf, build_file_name(projection))
+    return DraftPdf(pdf, build_file_name(projection, language=actor.language))
 
 
 def _build_draft_record(

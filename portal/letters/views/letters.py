@@ -333,7 +333,7 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
     """
     view, projection = db.read(service.get_edition, current_actor(), issue_id=issue_id, name=edition)
     reference, files = projection["reference"], current_files()
-    stem = build_file_name(projection, suffix="")
+    stem = build_file_name(projection, suffix="", language=current_language())
     match kind:
         case "letter.pdf" if "thumbnail" in request.args:
             return send_thumbnail(view.file_digest, lambda: files.get(view.file_digest))
@@ -374,9 +374,10 @@ def _send_related_pdf(issue_id: str, kind: str) -> Response:
     actor, files = current_actor(), current_files()
     copy = None if kind == "original.pdf" else db.read(current_copy.find_copy, actor, issue_id=issue_id)
     if kind == "current.pdf" or (copy and copy.kind == "current"):
-        return send_download(*current_copy.render_copy(copy, files.get))
+        return send_download(*current_copy.render_copy(copy, files.get, actor.language))
     original = db.read(service.get_original_edition, actor, issue_id=issue_id)
-    return send_download(files.get(original.file_digest), build_file_name(original.projection))
+    name = build_file_name(original.projection, language=actor.language)
+    return send_download(files.get(original.file_digest), name)
 
 
 @public(bp, "/download/<token>")
@@ -401,7 +402,7 @@ def _send_copy_by_link(token: str) -> ResponseReturnValue:
         )
     except NotFound:
         return render_expired_link(token)
-    return send_download(*current_copy.render_copy(copy, installation.files.get))
+    return send_download(*current_copy.render_copy(copy, installation.files.get, current_language()))
 
 
 @route(bp, "/issues/<issue_id>/certificate.pdf", Permission.record_read)
