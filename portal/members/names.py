@@ -14,6 +14,7 @@ from typing import Any, Final, Protocol
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.kana import is_kana, iter_kana_sort_keys, to_katakana
 from portal.core.normalization import fold_latin
+from portal.lib.company_names import strip_legal_form
 
 
 class OrderRule(StrEnum):
@@ -157,10 +158,9 @@ def _gojuon_key(member: Nameable) -> tuple[Any, ...]:
 
 
 def _kana_reading(member: Nameable) -> str:
-    """Return the reading if it starts with kana, else the Japanese name if it is all kana, else ""."""
-    for text in (member.reading, member.names.get("ja", "")):
-        letters = [c for c in to_katakana(text) if c.isalnum() or is_kana(c)]
-        if letters and all(is_kana(c) for c in (letters[:1] if text == member.reading else letters)):
+    """Return the reading, or else the Japanese name without its legal form, if it starts with kana."""
+    for text in (member.reading, strip_legal_form(member.names.get("ja", ""))):
+        if is_kana(next((c for c in to_katakana(text) if c.isalnum() or is_kana(c)), " ")):
             return text
     return ""
 

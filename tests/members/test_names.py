@@ -78,6 +78,12 @@ def test_gojuon_order_puts_members_without_reading_last_alphabetically():
     assert [next(iter(member.names)) for member in ordered[5:]] == ["ko", "ja"]  # Hangul sorts before kanji.
 
 
+def test_gojuon_order_ignores_the_legal_form_of_a_name_that_starts_with_kana():
+    names = ["有限会社あおば動画", "（株）スター", "合同会社ドット工房", "ねこまた株式会社", "株式会社竜宮"]
+    ordered = sort_members([FakeMember("", {"ja": name}) for name in reversed(names)], "gojuon")
+    assert [member.names["ja"] for member in ordered] == names
+
+
 def test_alphabetical_order_ignores_case_accents_and_punctuation():
     names = [
         "1st Light",
