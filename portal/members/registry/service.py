@@ -69,7 +69,8 @@ def association_uses_japanese(session: Session) -> bool:
 def get_default_country(session: Session) -> str:
     """Return the country of a new member: the association's, else the one that ends its address.
 
-    Failing both, return JP for a Japanese association and "" (unknown) for any other.
+    Failing both, return JP for a Japanese association and "" (unknown) for any other. A Japanese name counts
+    only in Japan's time zone, because an association abroad gets one with its first bilingual letter.
     """
     view = find_association(session, None)
     texts = (
@@ -77,7 +78,10 @@ def get_default_country(session: Session) -> str:
         if view
         else []
     )
-    fallback = "JP" if view is None or view.uses_japanese else ""
+    is_abroad = (
+        view and view.language != "ja" and view.settings.get("timezone") not in {None, "", "Asia/Tokyo"}
+    )
+    fallback = "JP" if view is None or (view.uses_japanese and not is_abroad) else ""
     return next(filter(None, map(find_member_country, filter(None, texts))), fallback)
 
 

@@ -251,6 +251,14 @@ def test_new_members_get_country_of_association_unless_they_are_added_as_signers
     assert sorted(office.column("SELECT country FROM member")) == ["", *["FR"] * 2, *["JP"] * 3, "SE"]
 
 
+@pytest.mark.parametrize(("zone", "country"), [("Europe/Dublin", ""), ("Asia/Tokyo", "JP")])
+def test_japanese_name_implies_japan_only_in_its_time_zone(app, office_site, office, zone, country):
+    fields = {"name_en": "Harbour", "name_ja": "港協会", "code": "HA", "contact": "office@ha.example"}
+    fields |= {"language": "en", "calendar": "western", "order_rule": "alphabetical", "timezone": zone}
+    office_site.post(office.staff, "/association/edit", 303, **fields)
+    assert db.read(lambda session, _actor: get_default_country(session), office.staff) == country
+
+
 @pytest.mark.parametrize("form", ["CC", "cc", "NPC", "(Edms) Bpk", "Proprietary Limited"])
 def test_south_african_legal_forms_are_ignored(form):
     assert get_base_key(f"Veld Vertalers {form}") == get_base_key("Veld Vertalers")
