@@ -50,9 +50,7 @@ from portal.web.context import current_language
 
 def build_form(actor: Actor, letter_review: Review, submitted: MultiDict[str, str] | None) -> ReviewForm:
     """Return the form with the *submitted* values, and otherwise the letter's saved terms and options."""
-    document = letter_review.document
-    demands = () if letter_review.letter.supplements else document.demands(document.prevails)
-    deadline = get_default_deadline(demand.deadline for demand in demands if demand.deadline)
+    deadline = get_default_deadline(_list_demand_dates(actor, letter_review))
     form = ReviewForm(formdata=submitted, deadline=deadline)
     form.entries = submitted or MultiDict()
     if terms := db.read(find_terms, actor, letter_id=letter_review.letter.id):
@@ -149,10 +147,22 @@ def _get_today(actor: Actor) -> date:
     return actor.at.astimezone(ZoneInfo(get_default_time_zone())).date()
 
 
-def read_requests(actor: Actor, form: ReviewForm, letter_review: Review) -> list[NumberedRequest]:
-    """Return the numbered requests with what was entered, unless an item's date has since changed."""
+def _list_requests(actor: Actor, letter_review: Review) -> list[NumberedRequest]:
     if letter_review.letter.supplements or not letter_review.frame["addressee"]["names"]:
         return []
+    return db.fetch(list_requests, letter_review.letter.id, letter_review.document, _get_today(actor))
+
+
+def _list_demand_dates(actor: Actor, letter_review: Review) -> list[date]:
+    """Return the deadlines of the letter's demands, or of the numbered requests that are tracked as such."""
+    document = letter_review.document
+    demands = () if letter_review.letter.supplements else document.demands(document.prevails)
+    tracked = (item.deadline for item in _list_requests(actor, letter_review) if item.is_tracked)
+    return [*filter(None, (one.deadline for one in demands)), *map(date.fromisoformat, filter(None, tracked))]
+
+
+def read_requests(actor: Actor, form: ReviewForm, letter_review: Review) -> list[NumberedRequest]:
+    """Return the numbered requests with what was entered, unless an item's date has since changed."""
     fields = form.entries
     return [
         replace(
@@ -160,9 +170,7 @@ def read_requests(actor: Actor, form: ReviewForm, letter_review: Review) -> list
         )
         if fields.get(f"stated_{item.key}") == item.stated
         else item
-        for item in db.fetch(
-            list_requests, letter_review.letter.id, letter_review.document, _get_today(actor)
-        )
+        for item in _list_requests(actor, letter_review)
     ]
 
 

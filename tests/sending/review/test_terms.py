@@ -136,15 +136,19 @@ def test_advanced_opens_once_it_holds_a_choice(office_site, choice):
 @pytest.mark.parametrize(
     ("demand_days", "signing_days"), [((30, 10), 7), ((-5, 10), 7), ((2,), 1), ((-5, 60), 14)]
 )
+@pytest.mark.parametrize(
+    "wording",
+    ["Reply to us. [by {}]", pytest.param("Reply by {:%d %B %Y}. {{.list}}", marks=pytest.mark.variation)],
+)
 def test_default_deadline_is_before_the_earliest_future_demand(
-    office_site, office, demand_days, signing_days
+    office_site, office, demand_days, signing_days, wording
 ):
     with time_machine.travel(office.staff.at, tick=False):
         today = date.fromisoformat(
             read_review_form(open_review(office_site))["deadline"][0][:10]
         ) - timedelta(weeks=2)
         demands = "\n\n".join(
-            f"{number}. Reply to us. [by {today + timedelta(days=days)}]"
+            f"{number}. {wording.format(today + timedelta(days=days))}"
             for number, days in enumerate(demand_days, 1)
         )
         office.edit("Yours sincerely,", f"{demands}\n\nYours sincerely,")
