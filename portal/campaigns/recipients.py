@@ -1,6 +1,7 @@
 """Further recipients and cc entries: lines of plain text that are stored with a campaign's addressee."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import product
 from typing import Final
 
 from portal.campaigns.address_blocks import normalize_blocks, update_blocks
@@ -11,7 +12,7 @@ from portal.core.letter.address_blocks import list_all_copies, split_recipients
 from portal.core.letter.addressee import LIST_KEYS, Addressee, FurtherRecipients
 from portal.core.letter.recipient_lines import get_recipient_lines, list_recipient_blocks
 from portal.lib.company_names import get_legal_key, strip_legal_form
-from portal.lib.name_changes import NameChange, compare_spellings
+from portal.lib.name_changes import NameChange, compare_spellings, split_name
 from portal.members.registry.printing import check_address, check_printable
 
 _DETAILS: Final = ("office", "person", "email")
@@ -131,13 +132,42 @@ def _may_be_renamed(one: Addressee, other: Addressee) -> bool:
     return False
 
 
+def is_replaced(old: Addressee, new: Addressee) -> bool:
+    """Return whether *new* plainly names another organization or person in a language that both have.
+
+    A corrected, fuller or transliterated name does not count.
+    """
+    for code in old["names"].keys() & new["names"].keys():
+        one, other = (split_name(each["names"][code]) for each in (old, new))
+        if _has_latin_letters(one) != _has_latin_letters(other):
+            continue
+        pair: list[Addressee] = [{"names": {code: each["names"][code]}} for each in (old, new)]
+        if not (is_same_or_respelled(*pair) or _may_be_renamed(*pair)):
+            return True
+        one, other = (split_name((each.get("person") or {}).get(code, "")) for each in (old, new))
+        if all((*one, *other)) and _has_latin_letters(one) == _has_latin_letters(other):
+            # A title or a first name may be shared, so only each name's last word is looked for.
+            words = (*product(one[-1:], other), *product(one, other[-1:]))
+            if all(compare_spellings(*each) is NameChange.other for each in words):
+                return True
+    return False
+
+
+def _has_latin_letters(words: Sequence[str]) -> bool:
+    return any(word.isascii() and word.isalpha() for word in words)
+
+
+def describe_removed_lines(lines: Sequence[str]) -> LazyMessage:
+    """Quote a former recipient's *lines*, so that staff can put them back."""
+    return msg("The former recipient’s details were removed: %(lines)s", lines=" / ".join(lines))
+
+
 def describe_removed_details(entered: Addressee, stored: Addressee) -> LazyMessage | None:
-    """Quote the lines that `remove_carried_over` took from *entered*, so that staff can put them back."""
+    """Quote the lines that `remove_carried_over` took from *entered*."""
     kept = {line.strip() for line in (*list_address_lines(stored), *list_all_copies(stored))}
     lines = (line.strip() for line in (*list_address_lines(entered), *list_all_copies(entered)))
-    if removed := [line for line in lines if line and line not in kept]:
-        return msg("The former recipient’s details were removed: %(lines)s", lines=" / ".join(removed))
-    return None
+    removed = [line for line in lines if line and line not in kept]
+    return describe_removed_lines(removed) if removed else None
 
 
 def remove_carried_over(addressee: Addressee, previous: Addressee, *, with_lists: bool) -> Addressee:

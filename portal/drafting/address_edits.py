@@ -8,7 +8,7 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.campaigns.address_blocks import normalize_blocks
-from portal.campaigns.recipients import is_same_or_respelled
+from portal.campaigns.recipients import is_replaced, is_same_or_respelled
 from portal.core.actor import Actor
 from portal.core.letter.address_blocks import get_block
 from portal.core.letter.addressee import AddressBlock, Addressee
@@ -35,8 +35,9 @@ def change_blocks(stored: Addressee, entered: Mapping[str, AddressBlock]) -> Add
     """Return the addressee with the *entered* blocks, and with its fields derived again.
 
     If any of them names another organization, the email address and all other languages are removed.
+    An address that was left unchanged is cleared if another language's now has a different recipient.
     """
-    before, result = get_editable_blocks(stored, entered), derive_addressee(entered, stored)
+    before = get_editable_blocks(stored, entered)
     if entered == before:
         return stored
     pairs = [
@@ -44,6 +45,12 @@ def change_blocks(stored: Addressee, entered: Mapping[str, AddressBlock]) -> Add
         for code, block in entered.items()
         if block["lines"] and before[code]["lines"]
     ]
+    if any(is_replaced(*pair) for pair in pairs):
+        entered = {
+            code: {**block, "lines": []} if block["lines"] == before[code]["lines"] else block
+            for code, block in entered.items()
+        }
+    result = derive_addressee(entered, stored)
     if not all(is_same_or_respelled(*pair) for pair in (*pairs, (stored, result))):
         return {**result, "email": None}
     # A language that the letter lacks may be that of another letter in the case.

@@ -6,14 +6,19 @@ from dataclasses import replace
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.campaigns.recipients import is_same_or_respelled, list_address_lines
+from portal.campaigns.recipients import is_replaced, is_same_or_respelled, list_address_lines
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg, multilingual_message
 from portal.core.letter.address_blocks import edit_main_address
-from portal.core.letter.addressee import Addressee
-from portal.drafting import service
+from portal.core.letter.addressee import TEXT_KEYS, Addressee
+from portal.document.document import Block
+from portal.document.inline import to_plain_text
+from portal.document.plain_text import SourceParser
+from portal.drafting import service, working_copy
 from portal.drafting.composition.composer import format_address_with_agent
+from portal.drafting.imports.head_order import find_salutation
+from portal.lib.name_changes import split_name
 
 
 def restore_recipient(session: Session, actor: Actor, letter_id: str, printed: Addressee) -> None:
@@ -50,6 +55,36 @@ def take_recipient(session: Session, actor: Actor, campaign_id: str, entered: Ad
         _readdress(session, actor, campaign_id, entered)
     elif entered["cc"] and entered["cc"] != current.get("cc"):
         _readdress(session, actor, campaign_id, {**current, "cc": entered["cc"]})
+
+
+def remove_salutations(
+    session: Session, actor: Actor, letter_id: str, old: Addressee, new: Addressee
+) -> list[str]:
+    """Remove each salutation that names a replaced recipient. Return their text."""
+    if not is_replaced(old, new):
+        return []
+    former = {
+        word for key in TEXT_KEYS for text in (old.get(key) or {}).values() for word in split_name(text)
+    }
+    former -= {word for line in list_address_lines(new) for word in split_name(line)}
+    removed = []
+    for code, copy in working_copy.get_working_copy(session, actor, letter_id=letter_id).items():
+        parser, lines = SourceParser(copy.text), copy.text.split("\n")
+        block = find_salutation(parser.text.sections)
+        if block and former.intersection(split_name(greeting := to_plain_text(block.text))):
+            starts = [*(chunk.line - 1 for chunk, _ in parser.chunks), len(lines)]
+            texts = [entry.text if isinstance(entry, Block) else None for _, entry in parser.chunks]
+            index = texts.index(block.text)
+            del lines[starts[index] : starts[index + 1]]
+            working_copy.save_texts(
+                session,
+                actor,
+                letter_id=letter_id,
+                texts={code: "\n".join(lines)},
+                versions={code: copy.version},
+            )
+            removed.append(greeting)
+    return removed
 
 
 def _readdress(session: Session, actor: Actor, campaign_id: str, addressee: Addressee) -> None:

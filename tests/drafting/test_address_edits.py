@@ -27,6 +27,25 @@ def test_another_organization_clears_the_email_address(address, name, is_same):
     assert ("ja" in change_blocks(STORED, entered)["blocks"]) is is_same
 
 
+@pytest.mark.parametrize(
+    ("code", "address", "is_kept"),
+    [
+        ("en", "Ms Dana Roe/Orvane Ltd/4 Quay Road", False),
+        ("en", "Ms Dana Voss/Tidal Data, Inc./4 Quay Road", False),
+        ("ja", "Orvane Ltd 御中", False),
+        ("en", "Dr Rowe/Tidal Data, Inc./9 Dock Road", True),
+        ("en", "Tidal Data Holdings, Inc./4 Quay Road", True),
+        ("ja", "タイダル・データ株式会社 御中", True),
+    ],
+)
+@pytest.mark.variation
+def test_another_recipient_clears_the_unchanged_language(code, address, is_kept):
+    (other,) = BLOCKS.keys() - {code}
+    entered = BLOCKS | {code: parse_block(address.replace("/", "\n"), None)}
+    expected = entered if is_kept else entered | {other: {**BLOCKS[other], "lines": []}}
+    assert get_editable_blocks(change_blocks(STORED, entered), BLOCKS) == expected
+
+
 def test_new_postal_address_keeps_the_fields_that_were_typed():
     stored = {"names": {"en": "Fable", "ja": "フェイブル"}, "office": {"en": "Legal Department"}}
     changed = change_blocks(stored, {"en": parse_block("Legal Department\nFable\n9 Dock Road", None)})

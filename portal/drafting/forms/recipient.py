@@ -30,6 +30,8 @@ from portal.drafting.composition.composer import format_address_with_agent
 from portal.drafting.imports.addressees import read_address_block
 from portal.drafting.imports.losses import Loss
 from portal.drafting.imports.reader import ImportedLetter
+from portal.drafting.readdressing import remove_salutations
+from portal.drafting.service import LetterView
 from portal.web.jinja.filters import get_localized_language_name
 
 
@@ -58,6 +60,8 @@ class EditorRecipientForm(MergingForm):
     """The recipient's text boxes, which are used only if the form has ``saved_recipient``."""
 
     letter_languages: Sequence[str] = ()
+    removed_lines: Sequence[str] = ()
+    """The former recipient's lines that `save_recipient` removed."""
 
     def show_recipient(self, addressee: Addressee) -> None:
         """Fill in the stored addressee."""
@@ -88,15 +92,15 @@ class EditorRecipientForm(MergingForm):
             imported, notices=tuple(one for one in imported.notices if one.loss is not Loss.recipient)
         )
 
-    def save_recipient(self, session: Session, actor: Actor, campaign_id: str) -> None:
-        """Save only the edited lines, so that other users' edits remain.
+    def save_recipient(self, session: Session, actor: Actor, letter: LetterView) -> None:
+        """Save only the edited lines, so that other users' edits remain. Save the text first.
 
         Raises `ValidationError`, also if another user has changed one of the same lines.
         """
         if not self.list_edited_fields():
             return
-        campaigns.lock_campaign(session, campaign_id)
-        campaign = campaigns.get_campaign(session, actor, campaign_id)
+        campaigns.lock_campaign(session, letter.campaign_id)
+        campaign = campaigns.get_campaign(session, actor, letter.campaign_id)
         stored = format_boxes(campaign.addressee, self.letter_languages)
         self._merge_addresses(stored)
         self.merge_stored(stored)
@@ -107,7 +111,13 @@ class EditorRecipientForm(MergingForm):
         if not any(block["lines"] for block in blocks.values()):
             field = f"block_{self.letter_languages[0]}"
             raise ValidationError([FieldError(field, msg("Enter the recipient’s name."))])
-        save_addressee(session, actor, campaign, change_blocks(campaign.addressee, blocks))
+        addressee = change_blocks(campaign.addressee, blocks)
+        save_addressee(session, actor, campaign, addressee)
+        kept = get_editable_blocks(addressee, blocks)
+        self.removed_lines = [
+            *(line for code in blocks if not kept[code]["lines"] for line in blocks[code]["lines"] if line),
+            *remove_salutations(session, actor, letter.id, campaign.addressee, addressee),
+        ]
 
     def _merge_addresses(self, stored: Mapping[str, str]) -> None:
         """Add other users' changes to other lines. Copies are autosaved, which must never merge."""

@@ -10,7 +10,8 @@ from flask.typing import ResponseReturnValue
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns.service import load_campaign
+from portal.campaigns.recipients import describe_removed_lines
+from portal.campaigns.service import load_campaign, lock_campaign
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
@@ -166,6 +167,9 @@ def _require_same_languages(view: LetterView) -> None:
 def _continue_after_save(actor: Actor, view: LetterView, form: Any) -> ResponseReturnValue:
     """Perform the submit button's action, after the form has been saved."""
     _save_languages(actor, view, form)
+    if form.removed_lines:  # Stay, so that the new recipient's can be entered.
+        notice = describe_removed_lines(form.removed_lines)
+        return flash_and_redirect(notice, "drafting.edit", letter_id=view.id, recipient=1)
     if "continue" in request.form:
         return redirect(get_continue_url(view), 303)
     return flash_and_redirect(msg("Draft saved."), "drafting.edit", letter_id=view.id)
@@ -388,8 +392,12 @@ def _save_edited(actor: Actor, view: LetterView, form: Any) -> None:
     report, is_autosave = form.read_report(), is_autosave_request()
 
     def save(session: Session, actor: Actor) -> dict[str, WorkingCopyText]:
-        form.save_recipient(session, actor, view.campaign_id)
+        if form.list_edited_fields():
+            lock_campaign(session, view.campaign_id)  # It is always locked before its letter.
         copy = working_copy.save_texts(session, actor, letter_id=view.id, texts=texts, versions=versions)
+        form.save_recipient(session, actor, view)
+        if form.removed_lines:
+            copy = working_copy.get_working_copy(session, actor, letter_id=view.id)
         if not is_autosave:  # A pause between cutting a paragraph and pasting it discards nothing.
             discarded.reopen_discarded(session, actor, view.id)
         if form.upload_ids:
@@ -402,7 +410,7 @@ def _save_edited(actor: Actor, view: LetterView, form: Any) -> None:
     saved = db.run(save, actor)
     if form.list_edited_fields():
         form.show_recipient(db.fetch(load_campaign, view.campaign_id).addressee)
-    for code in texts:
+    for code in view.languages if form.removed_lines else texts:
         _set_base_version(form, saved[code])
 
 

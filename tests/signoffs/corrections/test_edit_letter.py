@@ -398,7 +398,7 @@ def test_name_greeting_and_address_are_corrected_together(office_site, method):
 @pytest.mark.variation
 @pytest.mark.parametrize(
     ("person", "is_reported"),
-    [("Mr. Stephen Clarke", True), ("Ms. Ruth Adler", True), ("Mr. Steven Clark", False)],
+    [("Mr. Stephen Clarke", True), ("Mr. Steven Clark", False)],
 )
 def test_greeting_with_the_old_name_is_pointed_out(office_site, person, is_reported):
     office = office_site.scenario
