@@ -81,6 +81,17 @@ def list_requests(
     return requests
 
 
+def map_passed_deadlines(document: Document, language: str, today: date) -> dict[Block, date]:
+    """Return the numbered requests that ask for something by *today* or earlier, as a copied letter may."""
+    days = {
+        # A past date after "before" usually limits what is asked: "Delete what you copied before 1 May".
+        block: _find_deadline(f"{block.text}; {intro}".replace("before", ""), language)
+        for _key, block, intro in _iter_items(document, language)
+        if _ASKING.search(intro)
+    }
+    return {block: date.fromisoformat(day) for block, day in days.items() if "" < day <= today.isoformat()}
+
+
 def save_requests(
     session: Session, actor: Actor, *, letter_id: str, requests: Sequence[NumberedRequest]
 ) -> None:

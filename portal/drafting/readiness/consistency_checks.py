@@ -31,6 +31,7 @@ from portal.drafting.readiness.context import (
     matches_pattern,
     normalize_for_matching,
 )
+from portal.drafting.tracked_requests import map_passed_deadlines
 
 _MAX_NAME_LENGTH: Final = 12
 """A passage this short may be a name or a formula, which is the same in every language."""
@@ -199,8 +200,9 @@ def check_hedges(reading: CheckContext) -> Iterator[CheckResult]:
 def check_deadlines(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that each deadline is after the letter can be sent, and on a working day for the addressee."""
     inputs = reading.given
+    passed = map_passed_deadlines(inputs.document, reading.languages[0], inputs.today)
     for passage in reading.get_passages(reading.languages[0]):
-        day = passage.block.deadline
+        day = passage.block.deadline or passed.get(passage.block)
         if day is None:
             continue
         if day <= inputs.today:

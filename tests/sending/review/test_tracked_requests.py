@@ -39,6 +39,13 @@ def test_sending_confirms_the_guess_and_leaves_the_text_alone(office_site, offic
     assert office.review().document == before
 
 
+@pytest.mark.variation
+@pytest.mark.parametrize(("word", "is_flagged"), [("by", True), ("to what we wrote before", False)])
+def test_request_whose_date_has_passed_is_pointed_out(office_site, office, word, is_flagged):
+    office.edit("Please keep the fees as they are.", LISTS.replace("by 1 March 2099", f"{word} 1 March 2020"))
+    assert ("falls before the earliest date" in open_review(office_site)) == is_flagged
+
+
 @pytest.mark.integration
 def test_choices_survive_a_revision_and_follow_a_changed_date(office_site, office, page):
     reply, freeze, _meet = read_review_form(page)["track"]
