@@ -50,7 +50,7 @@ from tests.support.arguments import make_offline_entry
 from tests.support.disclosure import Campaign
 from tests.support.factories import make_person
 from tests.support.members.authority import make_basis
-from tests.support.scenario import AT
+from tests.support.scenario import AT, CONSENTS
 from tests.support.signing import click
 
 pytestmark = pytest.mark.integration
@@ -281,6 +281,27 @@ def test_name_removed_from_another_letter_is_counted_but_not_listed(issued):
     assert f"of {issued.letter.reference}\n3 {names}2 signatories are not named" in text
     assert f"of {second.reference}\n2 {names}1 signatory is not named." in text
     assert "Company 0" not in text
+
+
+def test_name_withheld_on_the_follow_up_stays_in_the_first_letters_list(app_and_letter):
+    app, issued = app_and_letter
+    scenario = issued.scenario
+    follow_up(issued, LATE)
+    scenario.staff = scenario.at(scenario.staff, AT + timedelta(minutes=1))
+    scenario.open("1")
+    for member, naming in ((0, "addressee"), (2, "public")):
+        consents = CONSENTS | {"naming": naming, "listing": "withheld"}
+        scenario.sign(member, at=scenario.staff.at, consents=consents)
+    scenario.close()
+    second = scenario.issue(issued.installation)
+    for purpose in ("regulator", "statement"):
+        text = read_draft(issued, purpose=purpose, issue_id=second.id)
+        assert "3 signatories in total.\nCompany 0, Inc.\nCompany 2, Inc.\n1 signatory is not" in text
+        assert "2 signatories in total.\nCompany 2, Inc.\n1 signatory is not" in text
+        assert escalation.OMISSION.render("en") not in text
+    issued.run(escalation.build_escalation_draft, purpose="statement", today=TODAY, keep=True)
+    page = client_of(app, scenario.staff).get(f"/issues/{second.id}/prepared/statement").text
+    assert "Company 0, Inc. withheld a name" in page
 
 
 def test_letters_with_the_same_signatories_share_one_list(issued):

@@ -254,6 +254,12 @@ def build_addressee_notice(case: EscalationCase) -> Document:
     return _build_document(case, msg("Supplement to %(reference)s", **case.placeholders), parts)
 
 
+def list_signatory_lines(case: EscalationCase) -> set[str]:
+    """Return the text of each block in the case's lists of signatories, in every language."""
+    lines = [line for _heading, paragraphs in _build_supporters_parts(case) for line in paragraphs]
+    return {block.text for language in LANGUAGES for block in build_paragraphs(lines, language)}
+
+
 def render_document_text(document: Document, language: str) -> str:
     """Render a document in *language*, or else its prevailing one, as text with one paragraph per line."""
     language = language if language in document.languages else document.prevails

@@ -60,9 +60,9 @@ def build_escalation_draft(
     issue, case = _load_case(session, actor, issue_id, today, zone)
     match purpose:
         case EscalationStep.regulator:
-            return _omit_withheld(session, actor, issue, documents.build_regulator_letter(case), keep=keep)
+            document = documents.build_regulator_letter(case)
         case EscalationStep.statement:
-            return _omit_withheld(session, actor, issue, documents.build_public_statement(case), keep=keep)
+            document = documents.build_public_statement(case)
         case EscalationStep.terms:
             require_collects_works(session, issue.campaign_id)  # A licence covers listed works.
             clearance = mandates.get_negotiation_clearance(session, actor, campaign_id=issue.campaign_id)
@@ -72,7 +72,10 @@ def build_escalation_draft(
         case "supplement":
             addenda = letters.get_addenda(session, actor, issue_id=issue_id, name="addressee")
             return documents.build_addressee_notice(replace(case, addenda=addenda))
-    raise NotFound
+        case _:
+            raise NotFound
+    computed = documents.list_signatory_lines(case)
+    return _omit_withheld(session, actor, issue, document, computed, keep=keep)
 
 
 def start_follow_up_letter(
@@ -183,19 +186,22 @@ def _load_letter(session: Session, actor: Actor, issue_id: str) -> documents.Esc
 
 
 def _omit_withheld(
-    session: Session, actor: Actor, issue: IssueView, document: Document, *, keep: bool
+    session: Session, actor: Actor, issue: IssueView, document: Document, computed: set[str], *, keep: bool
 ) -> Document:
-    """Replace each paragraph that cannot be published. A demand may cite a name removed since."""
+    """Replace each paragraph that cannot be published. A demand may cite a name removed since.
+
+    The *computed* lines follow their own letter's consents. A gap there would show who signed another letter.
+    """
     if keep:
         require_permission(actor, Permission.letter_publish)
         parts = (section for sections in document.sections.values() for section in sections)
-        texts = [block.text for section in parts for block in section.blocks]
+        texts = [block.text for section in parts for block in section.blocks if block.text not in computed]
         sharing.require_shareable(session, actor, issue.campaign_id, PUBLIC_PAGES, {"": texts})
         sharing.unhide(session, issue.campaign_id, texts)
         return document
 
     def check(block: Block, language: str) -> Block:
-        is_shown = sharing.is_publishable(session, issue.campaign_id, block.text)
+        is_shown = block.text in computed or sharing.is_publishable(session, issue.campaign_id, block.text)
         return block if is_shown else replace(block, text=OMISSION.render(language))
 
     sections = {

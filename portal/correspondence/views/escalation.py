@@ -23,6 +23,7 @@ from portal.drafting.docx import writer
 from portal.drafting.imports.service import REMOVED_LINES_MESSAGE
 from portal.letters.preflight.publication import find_later_withholding
 from portal.letters.register.case_names import list_removed_ids
+from portal.letters.service import list_campaign_issues
 from portal.letters.views.countersign import publication_warning_of
 from portal.members.views.association import get_default_time_zone
 from portal.signoffs.requests.scope import is_in_scope
@@ -79,17 +80,22 @@ def prepared(issue_id: str, purpose: str) -> ResponseReturnValue:
     if request.args.get("as") == "docx":
         data = writer.write_docx(document, writer.DocxMetadata(0, 0, actor.at))
         return make_download_response(data, f"{issue.reference}.{purpose}.docx", writer.MIMETYPE)
-    withheld = db.fetch(find_later_withholding, issue_id) if issue.published_at else None
     texts = list_strings(document.as_json())
     discloses_letter = purpose in {"regulator", "statement"} and not issue.published_at
+    warning = publication_warning_of(issue_id) if discloses_letter else None
+    cited_ids = [
+        one.id
+        for one in db.fetch(list_campaign_issues, issue.campaign_id)
+        if one.is_in_force and one.reference in str(texts) and not (warning and one.id == issue_id)
+    ]
     return render_template(
         "correspondence/prepared.html",
         issue=issue,
         document=document,
         purpose=purpose,
-        withheld=withheld,
+        withheld=db.fetch(find_later_withholding, cited_ids),
         has_omissions=any(escalation.OMISSION.render(language) in texts for language in document.languages),
-        warning=publication_warning_of(issue_id) if discloses_letter else None,
+        warning=warning,
     )
 
 

@@ -23,7 +23,7 @@ from portal.letters.record import schema as records
 from portal.letters.record.disclosure import Effect, find_disclosures
 from portal.letters.record.supporters import list_all_named, replace_entries
 from portal.letters.register.case_names import list_removed_ids, list_sealed_ids
-from portal.letters.register.queries import get_name_removals, list_notices, list_sealed_supplements
+from portal.letters.register.queries import get_name_removals, list_notices
 from portal.members.member_merge import map_merged_ids
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.disclosure.matcher import TermKind
@@ -150,25 +150,23 @@ def _add_narrowed_companies(
     return warning
 
 
-def find_later_withholding(session: Session, issue_id: str) -> LazyMessage | None:
-    """Warn of companies on a letter's public page that have since chosen less on another letter.
+def find_later_withholding(session: Session, issue_ids: Iterable[str]) -> LazyMessage | None:
+    """Warn of companies in these letters' public editions that have since chosen less on another letter.
 
     Leaving them out of a text would show that they signed that letter. The caller checks access.
     """
-    issue = session.get_one(Issue, issue_id)
-    removed = list_removed_ids(session, issue.campaign_id)
-    entries = [
-        entry
-        for row in (issue, *list_sealed_supplements(session, issue))
+    entries = {
+        entry["member"]: entry
+        for row in (session.get_one(Issue, issue_id) for issue_id in issue_ids)
         for entry in list_narrowed_entries(session, row, row.reserved_at)
-        if entry["member"] not in removed
-    ]
+        if entry["member"] not in list_removed_ids(session, row.campaign_id)
+    }
     if not entries:
         return None
     return msg(
-        "Since this letter was issued, %(companies)s withheld a name or works elsewhere in this campaign. "
-        "This draft follows the letter’s public edition, so ask before you use that name.",
-        companies=_join_names(entries),
+        "After signing one letter publicly, %(companies)s withheld a name or works on another. "
+        "This draft follows each letter’s public edition, so ask before you use that name.",
+        companies=_join_names(entries.values()),
     )
 
 
