@@ -312,6 +312,18 @@ def test_letters_with_the_same_signatories_share_one_list(issued):
     assert text.count("in total.") == 1
 
 
+@pytest.mark.parametrize("is_published", [False, True])
+def test_unpublished_supplement_is_left_out_only_of_a_published_letter(issued, is_published):
+    supplement = issued.issue_supplement(3, 4)
+    if is_published:
+        issued.run(letters.publish_issue)
+    for purpose in ("regulator", "statement"):
+        text = read_draft(issued, purpose=purpose)
+        assert ("Company 3, Inc." in text, "5 signatories in total." in text) == (not is_published,) * 2
+        assert (f"{supplement.reference} has been issued but not published" in text) == is_published
+        assert not re.search("Company [14]", text)
+
+
 def test_status_of_a_supplement_to_a_follow_up_has_the_subject_of_the_follow_up(issued):
     subject, scenario = follow_up(issued, LATE).subject, issued.scenario
     issued.letter = issued.issue_with(0, 2)

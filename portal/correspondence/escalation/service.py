@@ -31,6 +31,7 @@ from portal.drafting.service import LetterView, load_letter
 from portal.evidence.service import load_exhibits
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
+from portal.letters.register import queries
 from portal.letters.register.case_names import list_removed_names
 from portal.members.registry.service import get_association
 
@@ -179,10 +180,14 @@ def limit_to_recipient(view: CorrespondenceView, issue: IssueView, today: date) 
 
 
 def _load_letter(session: Session, actor: Actor, issue_id: str) -> documents.EscalationCase:
+    """Load the public edition. An unpublished letter is counted with its unpublished supplements."""
     page = letters.preview_public_letter(session, actor, issue_id=issue_id)
+    row = queries.get_issue_row(session, issue_id)
+    ids = [] if row.published_at else [one.id for one in queries.list_sealed_supplements(session, row)]
+    addenda = queries.build_addenda(session, row, "public", unpublished_ids=ids) if ids else page.addenda
     draft = load_letter(session, page.issue.letter_id)
     brief = brief_from_json(draft.brief) if draft.from_template else None
-    return documents.EscalationCase(letter=page.projection, addenda=page.addenda, demands=(), brief=brief)
+    return documents.EscalationCase(letter=page.projection, addenda=addenda, demands=(), brief=brief)
 
 
 def _omit_withheld(
