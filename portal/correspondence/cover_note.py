@@ -18,6 +18,7 @@ from portal.core.i18n.messages import (
 from portal.core.i18n.salutations import build_salutation
 from portal.core.letter.later_date import get_printed_date
 from portal.core.letter.record import Record
+from portal.correspondence.citations import cite_reference
 from portal.correspondence.demand_status import Demand
 from portal.document.document import Section, document_from_json
 from portal.document.inline import to_plain_text
@@ -137,7 +138,7 @@ def build_cover_note(
             "attached again for your convenience.",
             subject=multilingual_message(record["subject"]),
             association=multilingual_message(record["association"]["names"]),
-            reference=record["reference"],
+            reference=cite_reference(record),
         )
         if occasion.is_further
         # A finished PDF prints its own date and number, which may differ from the record's.
@@ -146,7 +147,7 @@ def build_cover_note(
             "number is %(reference)s.",
             subject=multilingual_message(record["subject"]),
             association=multilingual_message(record["association"]["names"]),
-            reference=record["reference"],
+            reference=cite_reference(record),
         )
         if "pdf" in record
         else msg(
@@ -155,7 +156,7 @@ def build_cover_note(
             subject=multilingual_message(record["subject"]),
             association=multilingual_message(record["association"]["names"]),
             day=_format_day(record, day, language),
-            reference=record["reference"],
+            reference=cite_reference(record),
         ),
         None if addenda.has_new_total else _describe_total(addenda.signatory_total),
         # A later email may follow the deadline, or its extension.

@@ -21,6 +21,10 @@ _OWN_REFERENCE: Final = re.compile(
     re.IGNORECASE,
 )
 """A line that fits beside the date. It excludes the Japanese numbers of a recipient (貴…) or a court."""
+_REFERENCE_LABEL: Final = re.compile(
+    r"^(?:(?:our |my )?ref(?:erence)?\b(?:\.? ?(?:no|number)\b(?![-/]))?|unser zeichen|文書番号)[.:：\s]*",
+    re.IGNORECASE,
+)
 _SUBTITLE_START: Final = re.compile(r" – |\s(?=[-~〜～―─—]\s?\w)")
 """A spaced dash, or the space before a Japanese subtitle such as ～…～, which keeps its marks."""
 
@@ -43,6 +47,13 @@ def split_own_reference(head: Sequence[Block]) -> tuple[str | None, list[Block]]
         return "", list(head)
     others = [block for block in head if block is not first]
     return lines[0], [replace(first, text=rest), *others] if rest else others
+
+
+def find_own_number(head: Sequence[Block]) -> str | None:
+    """Return the sender's own reference without a label such as "Our ref:", or None if there is none."""
+    texts = (to_plain_text(block.text) for block in head if block.kind is BlockKind.reference)
+    lines = (line for text in texts for line in text.split("\n") if _OWN_REFERENCE.fullmatch(line))
+    return next((_REFERENCE_LABEL.sub("", line) for line in lines), None)
 
 
 def remove_own_references(document: Document) -> Document:

@@ -374,11 +374,12 @@ def test_pasted_letter_without_demands_is_followed_up_without_assumptions(issued
         "Without prejudice",
         "Your ref: 7",
         "Dear Minister,",
-        f"We write further to our letter {issued.letter.reference} of 21 November 2026.",
+        f"We write further to our letter HG 26-014 ({issued.letter.reference}) of 21 November 2026.",
         "We ask you to consider the matters raised in our letter and to reply in writing by 1 September 2027.",
         "Yours,",
     ]
     draft = render(documents.build_regulator_letter(case))
+    assert f"issued the letter HG 26-014 ({issued.letter.reference}) to" in draft
     assert "Product" not in draft
     assert "set out the matter as follows.\n“Old.”\n\nOur correspondence" in draft
 

@@ -1,4 +1,4 @@
-"""The number of signatories and the reply date in the default cover note."""
+"""The reference, the number of signatories and the reply date in the default cover note."""
 
 from datetime import date
 from types import SimpleNamespace
@@ -7,6 +7,8 @@ import pytest
 
 from portal.correspondence.cover_note import Occasion, build_cover_note
 from portal.correspondence.demand_status import Demand
+from portal.document.blocks import build_sections
+from portal.document.document import Block, BlockKind, Document
 from portal.letters.register.addenda import LetterAddenda, SupporterGroup
 from tests.support.pdf.examples import make_projection
 
@@ -14,8 +16,8 @@ SIGNED = LetterAddenda(signed=27, supporters=SupporterGroup(signed=1))
 DUE, LATER = date(2027, 2, 15), date(2027, 3, 1)
 
 
-def write(*deadlines, addenda=SIGNED, language="en", is_further=False):
-    record = make_projection(languages=(language,)) | {"pdf": {}}
+def write(*deadlines, addenda=SIGNED, language="en", is_further=False, changes=None):
+    record = make_projection(languages=(language,)) | (changes or {"pdf": {}})
     issue = SimpleNamespace(editions=[SimpleNamespace(projection=record)], is_statement=False)
     demands = [Demand(number, {}, day) for number, day in enumerate(deadlines, 1)]
     occasion = Occasion(is_sent=is_further, is_further=is_further, has_reply=False)
@@ -51,3 +53,27 @@ def test_new_total_replaces_the_count_in_a_stored_note():
     note = write(DUE, addenda=LetterAddenda(signed=28, gone=1))
     assert ("has 28" in note.text, "now has 27" in note.text) == (False, True)
     assert note.update(f"As promised.\n\n{write(DUE).text}") == f"As promised.\n\n{note.text}"
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("language", "head", "layout", "cited"),
+    [
+        ("ja", "ゲア協発第27-003号", 16, "文書番号：ゲア協発第27-003号（FCA-2026-0001）\n"),
+        ("ja", "文書番号：27-003", 16, "文書番号：27-003（FCA-2026-0001）\n"),
+        ("en", "Your ref: 7\nOur reference: HG 26-014", 16, "number is HG 26-014 (FCA-2026-0001)."),
+        ("en", "Ref. No. 14/26", 16, "number is 14/26 (FCA-2026-0001)."),
+        ("en", "Our ref NOR/14", 16, "number is NOR/14 (FCA-2026-0001)."),
+        ("en", "Your ref: 7", 16, "number is FCA-2026-0001."),
+        ("en", "Our ref: HG 26-014", 15, "number is FCA-2026-0001."),
+    ],
+)
+def test_note_cites_the_number_at_the_head_of_the_letter(language, head, layout, cited):
+    blocks = [Block("", BlockKind.reference, head), Block("", BlockKind.paragraph, "Text.")]
+    text = Document(
+        languages=(language,),
+        prevails=language,
+        subject={language: "Fees"},
+        sections={language: build_sections(blocks)},
+    )
+    assert cited in write(language=language, changes=text.as_json() | {"layout": layout}).text

@@ -16,6 +16,7 @@ from portal.core.letter.later_date import get_printed_date
 from portal.core.letter.record import Projection
 from portal.core.letter.statements import is_statement
 from portal.correspondence.chronology import Chronology
+from portal.correspondence.citations import cite_reference
 from portal.correspondence.demand_status import DemandStatus
 from portal.correspondence.escalation.complaint import quote_complaint
 from portal.correspondence.escalation.narrative import format_day, iter_demand_history, iter_history
@@ -66,7 +67,7 @@ class EscalationCase:
                 {code: strip_honorific(name) for code, name in self.letter["addressee"]["names"].items()}
             ),
             "subject": multilingual_message(self.letter["subject"]),
-            "reference": self.letter["reference"],
+            "reference": cite_reference(self.letter),
             "day": format_day(get_printed_date(self.letter), self.letter),
         }
 
