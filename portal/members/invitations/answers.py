@@ -198,7 +198,7 @@ def grant_invited_seat(session: Session, actor: Actor, row: Invitation) -> SeatV
         is_replaced=row.is_replaced,
     )
     if row.instead_of is not None and row.instead_of != seat.id:
-        end_handed_over_seat(session, actor, row.instead_of)
+        end_handed_over_seat(session, actor, row.instead_of, successor_id=seat.id)
     log.append(session, actor, "members:invitation:accepted", row.id, {"seat": seat.id})
     _revoke_redundant_invitations(session, actor, row, seat)
     return seat

@@ -232,6 +232,11 @@ def list_active_seats(session: Session, member_id: str | None, *roles: Role) -> 
     )
 
 
+def list_all_staff_seats(session: Session) -> tuple[SeatView, ...]:
+    """Return the association's active and ended seats, oldest first. The caller must check permissions."""
+    return seat_views(session, session.scalars(sa.select(Seat).filter_by(member_id=None).order_by(Seat.id)))
+
+
 def list_staff_to_notify(session: Session, *roles: Role, without: str | None = None) -> list[SeatView]:
     """Return the active staff who have one of *roles*, except the person whose ID is *without*.
 
@@ -464,9 +469,15 @@ def end_seat(session: Session, actor: Actor, *, seat_id: str) -> None:
     check_manager_remains(session, actor, row, Role.manager.value in row.roles)
 
 
-def end_handed_over_seat(session: Session, actor: Actor, seat_id: str) -> None:
-    """End a seat whose handover was accepted, unless it has already ended."""
+def end_handed_over_seat(session: Session, actor: Actor, seat_id: str, *, successor_id: str) -> None:
+    """End a seat whose handover was accepted, unless it has already ended.
+
+    An officer's position and titles pass to the successor's seat, where they replace those in every language.
+    """
     row = db.lock_row(session, Seat, seat_id)
+    if Role.officer in row.roles:
+        successor = session.get_one(Seat, successor_id)
+        successor.title, successor.print_position = row.title or successor.title, row.print_position
     if row.ended_at is None:
         _remove_user(session, actor, row)
 

@@ -17,7 +17,7 @@ from portal.drafting.imports.service import list_senders
 from portal.drafting.imports.source_details import NamedSender
 from portal.drafting.service import LetterView
 from portal.members.dto import SeatView
-from portal.members.seats.service import list_active_seats
+from portal.members.seats.service import list_active_seats, list_all_staff_seats
 from portal.signoffs.answers.entry import parse_job_title, parse_latin_name, wants_latin_name
 from portal.signoffs.models import Countersignature
 
@@ -38,9 +38,9 @@ class Translation:
     text: str
     """What replaces the original. An empty answer means that the original is printed."""
     is_answered: bool
-    """If False, ``text`` is only a suggestion from the letter's file."""
+    """If False, ``text`` is only a suggestion."""
     offers: Sequence[str] = ()
-    """What the letter's file has in that script. It may be another person's."""
+    """What the letter's file has in that script, without the lines that seem to be another officer's."""
 
 
 @dataclass(frozen=True)
@@ -65,6 +65,15 @@ class Officer:
     def from_seat(cls, seat: SeatView) -> Officer:
         """Return the holder of *seat*, whose authority stands in for a missing title."""
         return cls(seat.person_id, seat.person_name, seat.title or {"": seat.authority}, seat.translations)
+
+
+@dataclass(frozen=True)
+class _OtherOfficer:
+    """A present or former officer. ``has_left`` is True only if they left after the letter was started."""
+
+    names: Sequence[str]
+    answers: Mapping[tuple[str, str], str]
+    has_left: bool
 
 
 def load_officer(session: Session, actor: Actor) -> Officer:
@@ -92,7 +101,8 @@ def translate_officer(
     """Return how *letter* prints the officer, given the *entered* translations. Raises `ValidationError`.
 
     One that was not entered is the officer's last for the same name or title, or else what staff prepared.
-    Without *entered*, this is a preview, which also has the suggestions from the letter's file.
+    Without *entered*, this is a preview, which also has suggestions: from the letter's file, or else
+    another officer's translation of the same title.
     If the file offers a translation, a first answer can be empty only with ``keeps_originals``.
     """
     answers, senders = _load_answers(session, officer), list_senders(session, letter)
@@ -101,8 +111,13 @@ def translate_officer(
         "name": dict.fromkeys(letter.languages, officer.name),
         "title": {language: officer.titles.get(language) or fallback_title for language in letter.languages},
     }
-    names = [officer.name, *(answers.get((key, officer.name), "") for key in _KEYS.values())]
-    own_lines, translations = _match_senders(senders, names), {}
+    if not any(_needs_translation(text, code) for texts in printed.values() for code, text in texts.items()):
+        return PrintedOfficer(printed["name"], printed["title"], {})
+    names, others = _list_names(officer, answers), _load_other_officers(session, officer, letter)
+    lines = _omit_others_lines(senders, names, others)
+    own_lines = {script: line for script, line in _match_senders(senders, names).items() if line in lines}
+    shared = {entry: text for other in others for entry, text in other.answers.items() if text}
+    translations = {}
     for part, texts in printed.items():
         for language, original in texts.items():
             if not _needs_translation(original, language):
@@ -110,13 +125,14 @@ def translate_officer(
             is_japanese = language == "ja"
             key, own = _KEYS[part, is_japanese], own_lines.get(is_japanese)
             answer = answers.get((key, original))
-            offers = [getattr(sender, part) for sender in senders if sender.is_japanese == is_japanese]
+            offers = [getattr(sender, part) for sender in lines if sender.is_japanese == is_japanese]
             if entered and key in entered:
                 if offers and answer is None and not (entered[key].strip() or entered.get("keeps_originals")):
                     message = msg("Translate “%(text)s”, or confirm that you cannot.", text=original)
                     raise ValidationError([FieldError(key, message)])
                 answer = parse_translation(key, entered[key])
-            suggestion = getattr(own, part) if own and entered is None else ""
+            usual = shared.get((key, original), "") if part == "title" else ""
+            suggestion = (getattr(own, part) if own else usual) if entered is None else ""
             translations[key] = Translation(
                 original=original,
                 text=suggestion if answer is None else answer,
@@ -152,6 +168,44 @@ def _load_answers(session: Session, officer: Officer) -> dict[tuple[str, str], s
         for translations in (officer.prepared, *own)
         for key, entry in translations.items()
     }
+
+
+def _list_names(officer: Officer, answers: Mapping[tuple[str, str], str]) -> list[str]:
+    """Return the officer's name, followed by its stored translations."""
+    return [officer.name, *filter(None, (answers.get((key, officer.name)) for key in _KEYS.values()))]
+
+
+def _load_other_officers(session: Session, officer: Officer, letter: LetterView) -> list[_OtherOfficer]:
+    others = []
+    for seat in list_all_staff_seats(session):
+        other = Officer.from_seat(seat)
+        answers = _load_answers(session, other)
+        if other.person_id != officer.person_id and (Role.officer in seat.granted or answers):
+            has_left = seat.ended_at is not None and seat.ended_at >= letter.created_at
+            others.append(_OtherOfficer(_list_names(other, answers), answers, has_left))
+    return others
+
+
+def _omit_others_lines(
+    senders: Sequence[NamedSender], names: Sequence[str], others: Sequence[_OtherOfficer]
+) -> list[NamedSender]:
+    """Return the lines that may belong to the officer with *names*, who may be unable to read them.
+
+    None does if the file names only other people in the officer's own script. An unknown name is taken to be
+    that of an officer who has none in its script, if they have left or the file names them.
+    """
+    lines = [sender for sender in senders if _is_same_name(sender.name, names)]
+    if not lines and any(s.is_japanese != _needs_translation(names[0], "ja") for s in senders):
+        return []
+    taken = [*names, *(name for other in others for name in other.names)]
+    for language in ("ja", "en"):
+        in_script = (sender for sender in senders if sender.is_japanese == (language == "ja"))
+        unknown = [sender for sender in in_script if not _is_same_name(sender.name, taken)]
+        untranslated = [o for o in others if all(_needs_translation(name, language) for name in o.names)]
+        named = [o for o in untranslated if any(_is_same_name(s.name, o.names) for s in senders)]
+        if len(unknown) > len(named) and not any(other.has_left for other in untranslated):
+            lines += unknown
+    return lines
 
 
 def _match_senders(senders: Sequence[NamedSender], names: Sequence[str]) -> dict[bool, NamedSender]:

@@ -8,7 +8,7 @@ from portal import db
 from portal.core.errors import Conflict, Forbidden, ValidationError
 from portal.core.permissions import Role
 from portal.members.invitations.answers import accept_invitation
-from portal.members.seats.service import end_seat, list_active_seats, load_seat
+from portal.members.seats.service import end_seat, grant_roles, list_active_seats, load_seat
 from tests.support.actors import make_actor
 from tests.support.factories import AT, PASSWORD, create_association, give_seat, make_person
 from tests.support.members.invitations import hand_over, invite, read_invitation_tokens, staff
@@ -78,6 +78,20 @@ def test_officers_successor_can_countersign(seat, inbox, is_staff_user):
     actor = replace(make_actor(at=AT), person_id=seat.person_id if is_staff_user else None)
     accepted = db.run(accept_invitation, actor, token=token, password=PASSWORD)
     assert [one.id for one in db.fetch(list_active_seats, None, Role.officer)] == [accepted.seat_id]
+
+
+@pytest.mark.variation
+def test_officers_successor_is_printed_in_their_place(seat, inbox):
+    chair = give_seat(make_person("chair@alliance.example", "Ann Reed"), None, Role.officer)
+    db.run(
+        grant_roles, staff(), seat_id=chair.id, roles=chair.granted, title={"en": "Chair"}, print_position=1
+    )
+    db.run(grant_roles, staff(), seat_id=seat.id, roles=seat.granted, title={"en": "Clerk", "ja": "書記"})
+    read_invitation_tokens(inbox)
+    hand_over(staff(), chair, seat.email, "Ken Mori")
+    accept(seat, inbox)
+    (successor,) = db.fetch(list_active_seats, None, Role.officer)
+    assert (successor.title, successor.print_position) == ({"en": "Chair"}, 1)
 
 
 def test_verification_is_offered_only_if_a_third_person_can_give_it(app):

@@ -1,5 +1,6 @@
 """A letter prints its author's sender in each language, and its author's date if that is later."""
 
+from dataclasses import replace
 from datetime import date, timedelta
 from zoneinfo import ZoneInfo
 
@@ -8,16 +9,20 @@ import pypdfium2
 import pytest
 
 from portal import db
+from portal.core.actor import system_actor
 from portal.core.errors import ValidationError
+from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import copy_letter, record_source_lines
 from portal.letters.preflight.service import check_deadlines
+from portal.members.seats.service import add_seat_translation, end_seat
 from portal.sending.drafts import create_letter
 from portal.signoffs.countersigning.officer_names import load_officer, translate_officer
 from portal.signoffs.rounds.frame import build_frame
 from portal.signoffs.rounds.queries import list_letter_rounds
+from tests.support.factories import add_seated_user
 from tests.support.scenarios.office import LETTER
 from tests.support.sending.staff_pages import open_review, press
 
@@ -42,13 +47,32 @@ def list_officer_values(page):
     return lxml.html.fromstring(page).xpath("//input[starts-with(@name, 'missing_name_japanese')]/@value")
 
 
-def countersign_as(office, entered):
+def translate_as(office, entered=None):
     def translate(session, actor):
         letter = drafting.load_letter(session, office.letter.id)
         return translate_officer(session, load_officer(session, actor), letter, entered)
 
-    officer = db.read(translate, office.staff)
+    return db.read(translate, office.staff)
+
+
+def countersign_as(office, entered):
+    officer = translate_as(office, entered)
     return officer.title["ja"], officer.names["ja"]
+
+
+def add_other_chair(office, *, is_translated, left_days_ago=None):
+    """Add Ida Moss, whose Japanese line is `JAPANESE_LINE`."""
+    system = system_actor(office.staff.at)
+    seat = add_seated_user(system, None, [Role.officer], "ida@ha.example", "Ida Moss", title={"en": "Chair"})
+
+    def translate(session, _actor):
+        add_seat_translation(session, seat.id, "japanese_name", original="Ida Moss", text="李 三郎")
+        add_seat_translation(session, seat.id, "japanese_title", original="Chair", text="理事長")
+
+    if is_translated:
+        db.run(translate, system)
+    if left_days_ago is not None:
+        db.run(end_seat, replace(system, at=system.at - timedelta(days=left_days_ago)), seat_id=seat.id)
 
 
 def read_preview(site, office):
@@ -82,8 +106,7 @@ def test_files_line_is_filled_in_previewed_and_stored_with_the_officer(office_si
 
 
 @pytest.mark.parametrize(
-    ("signed", "line"),
-    [("Ida Moss\nChair", JAPANESE_LINE), ("Sam Lee\nChair", f"{JAPANESE_LINE}\n専務理事　森　葵")],
+    ("signed", "line"), [("", JAPANESE_LINE), ("Sam Lee\nChair", f"{JAPANESE_LINE}\n専務理事　森　葵")]
 )
 def test_line_that_may_be_another_persons_is_not_filled_in(office, signed, line):
     start_letter(office, signed=signed)
@@ -93,6 +116,40 @@ def test_line_that_may_be_another_persons_is_not_filled_in(office, signed, line)
     with pytest.raises(ValidationError):
         countersign_as(office, empty)
     assert countersign_as(office, {**empty, "keeps_originals": "y"}) == ("Chair", "Sam Lee")
+
+
+@pytest.mark.parametrize(
+    ("signed", "is_translated", "left_days_ago"),
+    [
+        pytest.param("Ida Moss\nChair", True, 0, id="hand-over"),
+        pytest.param("Sam Lee\nChair", True, 30, id="only the English file was updated"),
+        pytest.param("", False, 0, id="she left after the upload"),
+        pytest.param("Ida Moss\nChair\nSam Lee\nChair", False, None, id="both are named in English"),
+        pytest.param("Max Roe\nChair", False, 30, id="a chair who never had an account"),
+    ],
+)
+def test_another_officers_name_is_not_offered(office_site, office, signed, is_translated, left_days_ago):
+    start_letter(office, signed="")
+    lines = [(Part.letterhead, signed)]
+    db.run(lambda session, _actor: record_source_lines(session, office.letter.id, lines), office.staff)
+    add_japanese_file(office)
+    add_other_chair(office, is_translated=is_translated, left_days_ago=left_days_ago)
+    name = translate_as(office).translations["japanese_name"]
+    assert (name.text, name.offers) == ("", [])
+    assert "三郎" not in open_review(office_site)
+    assert countersign_as(office, {"japanese_name": ""})[1] == "Sam Lee"
+
+
+@pytest.mark.variation
+def test_successor_is_offered_their_own_line_and_the_translated_title(office_site, office):
+    start_letter(office, signed="Ida Moss\nChair")
+    add_japanese_file(office, f"{JAPANESE_LINE}\n理事長　サム・リー")
+    add_other_chair(office, is_translated=True, left_days_ago=0)
+    assert list_officer_values(open_review(office_site)) == ["", "理事長"]
+    lines = [(Part.letterhead, "Sam Lee\nChair")]
+    db.run(lambda session, _actor: record_source_lines(session, office.letter.id, lines), office.staff)
+    assert translate_as(office).translations["japanese_name"].offers == ["サム・リー"]
+    assert countersign_as(office, {}) == ("Chair", "Sam Lee"), "nobody has confirmed the title"
 
 
 def test_later_date_is_the_default_and_is_not_copied(office_site, office):
