@@ -139,7 +139,8 @@ def read_file_boxes(
     """
     block, renamed = read_address_block(imported), dict(zip(imported.texts, languages, strict=True))
     boxes = {f"block_{languages[0]}": block["lines"], f"cc_{languages[0]}": block["cc"]}
-    values = {name: "\n".join(lines) for name, lines in boxes.items() if lines}
+    has_own_address = block["lines"] and not imported.source_digest  # Then it also replaces the copies.
+    values = {name: "\n".join(lines) for name, lines in boxes.items() if lines or has_own_address}
     for language, text in imported.edited_addresses:
         # Version 2.0 did not mark the language of an address.
         guesses = (code for code in languages if (code == "ja") == is_japanese(text))

@@ -217,6 +217,20 @@ def test_only_the_portals_own_editor_resumes_after_signing_in(app, origin, resum
         assert [value for _label, value in saved.filled_fields] == ["New"]
 
 
+@pytest.mark.variation
+@pytest.mark.parametrize(("head", "copies"), [("Ms Ann Reed\nToll Board\n\n", ""), ("", "Ida Clerk")])
+def test_file_with_a_recipient_replaces_the_copies_even_if_it_has_none(app, scenario, head, copies):
+    staff, url = client_of(app, scenario.staff), f"/drafts/{scenario.letter_id}/edit"
+    staff.post(url, data=get_form_fields(staff.get(url).text) | {"cc_en": "Ida Clerk"})
+    text = f"{head}Dear Ms Reed,\n\nRe: Fees\n\nWe ask you to stop.\n\nYours sincerely,"
+    upload = {"file": (io.BytesIO(text.encode()), "letter.txt"), "import": "review"}
+    imported = staff.post(url, data=get_form_fields(staff.get(url).text) | upload)
+    if head:  # Confirm the parts.
+        imported = staff.post(url, data=get_form_fields(imported.text))
+    assert staff.post(url, data=get_form_fields(imported.text)).status_code == 303
+    assert get_form_fields(staff.get(url).text)["cc_en"].strip() == copies
+
+
 @pytest.mark.parametrize("button", ["import", "add_image", "preview"])
 def test_uploaded_text_is_not_autosaved_until_it_is_saved(app, scenario, button):
     staff, url = client_of(app, scenario.staff), f"/drafts/{scenario.letter_id}/edit"
