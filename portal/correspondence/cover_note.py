@@ -18,7 +18,7 @@ from portal.core.i18n.messages import (
 from portal.core.i18n.salutations import build_salutation
 from portal.core.letter.later_date import get_printed_date
 from portal.core.letter.record import Record
-from portal.correspondence.citations import cite_reference
+from portal.correspondence.citations import cite_recipients, cite_reference, list_recipient_names
 from portal.correspondence.demand_status import Demand
 from portal.document.document import Section, document_from_json
 from portal.document.inline import to_plain_text
@@ -85,6 +85,18 @@ def _describe_reply_date(record: Record, demands: Sequence[Demand], language: st
     return msg("The letter asks for a reply by %(day)s.", day=day)
 
 
+def _greet_recipients(record: Record, language: str) -> LazyMessage | None:
+    """Return the letter's own salutation, or else a line for each recipient. 拝啓 names nobody."""
+    if language != "ja" and (own := find_salutation(get_own_sections(record, language))):
+        return multilingual_message({language: to_plain_text(own.text)})
+    first, *others = list_recipient_names(record, language) or [""]
+    person = get_localized_text(record["addressee"].get("person"), language)
+    lines = [build_salutation(first, "" if others and language != "ja" else person)]  # "Dear …" must be last.
+    lines += [build_salutation(name, "") for name in others]
+    text = "\n".join(line.render(language) for line in lines if line)
+    return multilingual_message({language: text}) if text else None
+
+
 def _format_day(record: Record, day: date, language: str) -> str | LazyMessage:
     letter = LayoutContext(record)
     return format_date(letter, day, language) if is_american(letter) else lazy_date(day)
@@ -120,19 +132,12 @@ def build_cover_note(
     """Return the default note for To or, with *is_copy*, for Cc. The other flags describe its attachment."""
     record = issue.editions[0].projection
     language = get_language(record)
-    company, person = (
-        get_localized_text(text, language)
-        for text in (record["addressee"]["names"], record["addressee"].get("person"))
-    )
     day = get_printed_date(record)
-    # A Japanese salutation (拝啓) names nobody.
-    own = find_salutation(get_own_sections(record, language)) if language != "ja" else None
-    salutation = multilingual_message({language: to_plain_text(own.text)}) if own else None
     status = addenda.omit_name_removals().list_messages(withdrawals=True)
     if not is_sealed:
         status.insert(0, msg("The attachment is an unsealed copy of the letter, without its annexes."))
     paragraphs = [
-        None if is_copy else salutation or build_salutation(company, person),
+        None if is_copy else _greet_recipients(record, language),
         msg(
             "We write further to the letter “%(subject)s” (%(reference)s) from %(association)s. It is "
             "attached again for your convenience.",
@@ -164,11 +169,8 @@ def build_cover_note(
         msg("We would be grateful for your reply.")
         if occasion.is_further and not (is_copy or occasion.has_reply or issue.is_statement)
         else None,
-        msg(
-            "The letter is addressed to %(name)s.",
-            name=multilingual_message(record["addressee"]["names"]),
-        )
-        if is_copy and company
+        msg("The letter is addressed to %(name)s.", name=cite_recipients(record, has_honorifics=True))
+        if is_copy and list_recipient_names(record, language)
         else None,
         msg("This edition may include names or details that are not public. Please do not publish it.")
         if is_confidential

@@ -384,6 +384,14 @@ def test_pasted_letter_without_demands_is_followed_up_without_assumptions(issued
     assert "set out the matter as follows.\n“Old.”\n\nOur correspondence" in draft
 
 
+@pytest.mark.variation
+def test_statement_names_every_recipient(issued):
+    addressee = {"names": {"en": "Alpha Ltd"}, "recipients": ["Beta Ltd"]}
+    letter = {**issued.letter.editions[0].projection, "addressee": addressee}
+    case = documents.EscalationCase(letter=letter, addenda=issued.get_addenda(), demands=())
+    assert documents.build_public_statement(case).subject["en"].endswith("to Alpha Ltd and Beta Ltd")
+
+
 def test_finished_pdf_is_not_quoted_reused_or_cited_by_date(issued):
     letter = {**issued.letter.editions[0].projection, "pdf": {"file": "sha256:0", "size": 1, "pages": 1}}
     case = documents.EscalationCase(letter=letter, addenda=issued.get_addenda(), demands=())

@@ -16,13 +16,13 @@ SIGNED = LetterAddenda(signed=27, supporters=SupporterGroup(signed=1))
 DUE, LATER = date(2027, 2, 15), date(2027, 3, 1)
 
 
-def write(*deadlines, addenda=SIGNED, language="en", is_further=False, changes=None):
+def write(*deadlines, addenda=SIGNED, language="en", is_further=False, is_copy=False, changes=None):
     record = make_projection(languages=(language,)) | (changes or {"pdf": {}})
     issue = SimpleNamespace(editions=[SimpleNamespace(projection=record)], is_statement=False)
     demands = [Demand(number, {}, day) for number, day in enumerate(deadlines, 1)]
     occasion = Occasion(is_sent=is_further, is_further=is_further, has_reply=False)
     return build_cover_note(
-        issue, addenda, occasion, demands, is_copy=False, is_confidential=False, is_sealed=True
+        issue, addenda, occasion, demands, is_copy=is_copy, is_confidential=False, is_sealed=True
     )
 
 
@@ -77,3 +77,23 @@ def test_note_cites_the_number_at_the_head_of_the_letter(language, head, layout,
         sections={language: build_sections(blocks)},
     )
     assert cited in write(language=language, changes=text.as_json() | {"layout": layout}).text
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("language", "names", "salutation", "listed"),
+    [
+        (
+            "ja",
+            ("文化庁長官 山川 殿", "大臣 海野 殿"),
+            "文化庁長官 山川 様\n大臣 海野 様",
+            "文化庁長官 山川 殿、大臣 海野 殿",
+        ),
+        ("en", ("Alpha Ltd", "Beta Ltd"), "To Alpha Ltd\nTo Beta Ltd", "Alpha Ltd and Beta Ltd"),
+    ],
+)
+def test_notes_name_every_recipient(language, names, salutation, listed):
+    blocks = {language: {"lines": [names[0], "", names[1]], "cc": []}}
+    changes = {"pdf": {}, "addressee": {"names": {language: names[0]}, "blocks": blocks}}
+    assert write(language=language, changes=changes).text.startswith(f"{salutation}\n\n")
+    assert listed in write(language=language, changes=changes, is_copy=True).text

@@ -10,13 +10,12 @@ from datetime import date
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, msg_plural, multilingual_message
-from portal.core.i18n.salutations import strip_honorific
 from portal.core.i18n.stamps import localize_stamp
 from portal.core.letter.later_date import get_printed_date
 from portal.core.letter.record import Projection
 from portal.core.letter.statements import is_statement
 from portal.correspondence.chronology import Chronology
-from portal.correspondence.citations import cite_reference
+from portal.correspondence.citations import cite_recipients, cite_reference
 from portal.correspondence.demand_status import DemandStatus
 from portal.correspondence.escalation.complaint import quote_complaint
 from portal.correspondence.escalation.narrative import format_day, iter_demand_history, iter_history
@@ -63,9 +62,7 @@ class EscalationCase:
         """The placeholder values that most messages use."""
         return {
             "association": multilingual_message(self.letter["association"]["names"]),
-            "addressee": multilingual_message(
-                {code: strip_honorific(name) for code, name in self.letter["addressee"]["names"].items()}
-            ),
+            "addressee": cite_recipients(self.letter),
             "subject": multilingual_message(self.letter["subject"]),
             "reference": cite_reference(self.letter),
             "day": format_day(get_printed_date(self.letter), self.letter),
