@@ -392,6 +392,17 @@ def test_statement_names_every_recipient(issued):
     assert documents.build_public_statement(case).subject["en"].endswith("to Alpha Ltd and Beta Ltd")
 
 
+@pytest.mark.variation
+def test_case_file_gives_the_subject_and_recipient_of_a_letter_and_of_its_demands(issued):
+    scope = {"campaign_id": issued.scenario.campaign_id, "installation": issued.installation}
+    make_worker(issued.installation).drain(NEXT_MORNING)
+    files = db.read(case_file._collect_files, issued.scenario.staff, **scope)
+    letter = issued.letter.editions[0].projection
+    for part in files["chronology.en.txt"]().decode().split("Status as of"):
+        assert f"{letter['subject']['en']} ({letter['reference']})" in part
+        assert part.count(f"To: {letter['addressee']['names']['en']}") == 1
+
+
 def test_finished_pdf_is_not_quoted_reused_or_cited_by_date(issued):
     letter = {**issued.letter.editions[0].projection, "pdf": {"file": "sha256:0", "size": 1, "pages": 1}}
     case = documents.EscalationCase(letter=letter, addenda=issued.get_addenda(), demands=())

@@ -16,6 +16,7 @@ from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, msg_
 from portal.core.permissions import Permission
 from portal.correspondence import service
 from portal.correspondence.chronology import CaseEvent, Chronology, get_chronology
+from portal.correspondence.citations import cite_recipients, cite_reference
 from portal.correspondence.dto import Attachment, DeliveryView
 from portal.correspondence.escalation import case_index, mandates, narrative
 from portal.correspondence.escalation.documents import LANGUAGES
@@ -158,7 +159,13 @@ def _collect_files(
     exhibit_list = case_index.write_exhibit_list(session, actor, campaign_id, issues, paths)
     paths["exhibit-list.csv"] = lambda: exhibit_list
     languages = LANGUAGES if get_association(session).uses_japanese else ("en",)
-    events = [event for event in chronology.events if event.kind != "note"]
+    events = [
+        replace(event, details=_describe_letter(event.issue))
+        if event.kind == "issued" and event.issue
+        else event
+        for event in chronology.events
+        if event.kind != "note"
+    ]
     attachments = _name_attachments("correspondence", (*events, *answers), chronology.zone, actor.language)
     paths |= {path: partial(installation.files.get, digest) for digest, path in attachments.items()}
     paths |= _collect_notes(chronology, installation, actor.language, languages)
@@ -258,8 +265,19 @@ def _iter_status(session: Session, actor: Actor, chronology: Chronology) -> Iter
         addenda = letters.get_addenda(session, actor, issue_id=issue.id, name="addressee")
         for message in addenda.list_messages(withdrawals=True):
             yield msg("Regarding %(reference)s: %(said)s", reference=issue.reference, said=message)
-    for status in chronology.view.demands:
-        yield from narrative.iter_demand_history(status, chronology, today)
+    for issue in (entry.issue for entry in chronology.view.issues):
+        if demands := [status for status in chronology.view.demands if status.reference == issue.reference]:
+            yield from (multilingual_message({}), *_describe_letter(issue))
+        for status in demands:
+            yield from narrative.iter_demand_history(status, chronology, today)
+
+
+def _describe_letter(issue: IssueView) -> tuple[LazyMessage, ...]:
+    """Return a line with the letter's subject and number, and one with any recipients."""
+    letter = issue.editions[0].projection
+    subject = multilingual_message(letter["subject"])
+    title = msg("%(subject)s (%(reference)s)", subject=subject, reference=cite_reference(letter))
+    return (title,) if issue.is_statement else (title, msg("To: %(name)s", name=cite_recipients(letter)))
 
 
 def _name_attachments(
