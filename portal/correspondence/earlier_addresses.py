@@ -16,12 +16,12 @@ from portal.letters.dto import IssueView
 
 @dataclass(frozen=True)
 class EarlierAddresses:
-    """The addresses of a case's emails."""
+    """The addresses of a case's emails about its letters to one organization."""
 
     to: list[str]
     """The addresses of the first delivery to the letter's recipient, or else the stored address."""
     last: Mapping[str, DeliveryView]
-    """The last email that did not fail for each address of the case, by `address_key`."""
+    """The last email that did not fail for each address, by `address_key`."""
 
     def has_recipient_edition(self, address: str) -> bool:
         """Return whether the address's last email had the recipient edition."""
@@ -40,7 +40,9 @@ def load_earlier_addresses(
         if other.editions and is_same_organization(other.editions[0].projection["addressee"], addressee)
     }
     emails = [one for one in deliveries if one.subject]
-    last = {address_key(one.to_text): one for one in emails if not one.failed_at}
+    last = {
+        address_key(one.to_text): one for one in emails if one.issue_id in issue_ids and not one.failed_at
+    }
     first = _find_first_delivery([one for one in deliveries if one.issue_id in issue_ids and not one.is_copy])
     if to := [one.to_text for one in first if one.subject]:
         return EarlierAddresses(to, last)

@@ -1,6 +1,8 @@
 """Each letter of a case has its own recipient, although the case stores only the current one."""
 
+from dataclasses import replace
 from datetime import date
+from functools import partial
 
 import pytest
 
@@ -8,14 +10,16 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.forms import format_addressee
 from portal.core.errors import ValidationError
+from portal.correspondence.email_draft import build_draft
 from portal.correspondence.escalation import documents
 from portal.correspondence.escalation import service as escalation
+from portal.correspondence.letter_email import LetterEmail, send_letter
+from portal.drafting.follow_ups import create_follow_up_letter
+from portal.drafting.service import load_revision
 from tests.support.app import client_of
 from tests.support.campaigns import change_recipient
 from tests.support.client import Page, submit
 from tests.support.scenario import AT
-
-pytestmark = pytest.mark.integration
 
 MINISTRY = "Ministry of Economy, Trade and Industry"
 LETTER = (
@@ -51,6 +55,7 @@ def paste_related_letter(app, issued, text=LETTER):
     scenario.letter_id = response.location.split("/")[-2]
 
 
+@pytest.mark.integration
 def test_follow_up_and_drafts_ignore_a_related_letter_to_another_organization(app_and_letter):
     app, issued = app_and_letter
     first = issued.letter.editions[0].projection["addressee"]
@@ -89,6 +94,7 @@ def test_follow_up_and_drafts_ignore_a_related_letter_to_another_organization(ap
     assert f"/issues/{follow_up.id}/prepared/regulator" in staff.get(path).text
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "expected"),
     [
@@ -111,7 +117,7 @@ def test_only_another_organization_loses_unchanged_details(app_and_letter, name,
     assert list_details(issued) == (expected or [name, *before[1:]])
 
 
-@pytest.mark.variation
+@pytest.mark.integration
 def test_related_letter_does_not_readdress_an_unissued_one(app_and_letter):
     app, issued = app_and_letter
     paste_related_letter(app, issued, LETTER[LETTER.index("Re:") :])
@@ -121,3 +127,31 @@ def test_related_letter_does_not_readdress_an_unissued_one(app_and_letter):
     assert "also change the recipients of “Fees”" in refused.text
     assert staff.post(path, data=read_values(refused, "addressee") | {"addressee": ""}).status_code == 303
     assert read_addressee(issued) == before
+
+
+def issue_to_ministry(issued, *members):
+    """Issue the last letter's text again, with another subject and recipient."""
+    scenario = issued.scenario
+    text = db.fetch(load_revision, scenario.round.revision_id).document
+    text = replace(text, subject=dict.fromkeys(text.subject, "Fees"))
+    scenario.letter_id = db.run(
+        create_follow_up_letter, scenario.staff, letter_id=scenario.letter_id, text=text
+    ).id
+    change_recipient(scenario.staff, scenario.campaign_id, names={"en": MINISTRY})
+    scenario.publish()
+    return issued.issue_with(*members)
+
+
+def test_address_of_another_recipient_needs_confirmation_and_is_not_listed(issued):
+    own, other = "legal@recipient.example", "desk@ministry.example"
+    second = issue_to_ministry(issued, 0, 1)
+    send = partial(issued.run, send_letter, installation=issued.installation)
+    send(email=LetterEmail(to=[own]))
+    send(issue_id=second.id, email=LetterEmail(to=[other], new_readers=[other]))
+    with pytest.raises(ValidationError) as caught:
+        send(email=LetterEmail(to=[own, other], new_readers=[]), again=True)
+    assert [problem.where for problem in caught.value.problems] == ["new_readers"]
+    for issue, address in ((issued.letter, own), (second, other)):
+        draft = issued.run(build_draft, issue_id=issue.id, installation=issued.installation)
+        assert list(draft.addresses.last) == [address]
+        assert draft.list_new_readers([address], ()) == []
