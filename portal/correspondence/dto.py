@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
+from portal.campaigns.recipients import is_same_or_respelled
 from portal.core.actor import Actor
 from portal.correspondence.demand_status import Assessment, DemandStatus
 from portal.correspondence.models import (
@@ -74,6 +75,11 @@ class DeliveryView:
     is_slip_shared: bool = False
     is_proof_shared: bool = False
     is_enclosed: bool = False
+
+
+def has_same_recipient(one: IssueView, other: IssueView) -> bool:
+    """Return whether two sealed letters are to one organization, allowing for a corrected spelling."""
+    return is_same_or_respelled(*(issue.editions[0].projection["addressee"] for issue in (one, other)))
 
 
 def mark_enclosed(deliveries: Sequence[DeliveryView], issues: Sequence[IssueView]) -> list[DeliveryView]:

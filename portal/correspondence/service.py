@@ -46,7 +46,12 @@ from portal.correspondence.models import (
     MemberAccessSetting,
     Response,
 )
-from portal.correspondence.visibility import get_member_access, get_reader_access, require_participant
+from portal.correspondence.visibility import (
+    get_member_access,
+    get_reader_access,
+    limit_to_signed_recipients,
+    require_participant,
+)
 from portal.drafting.service import load_letter, may_read_letter
 from portal.drafting.tracked_requests import mark_demands
 from portal.letters import service as letters
@@ -99,7 +104,10 @@ def _build_view(
     session: Session, actor: Actor, campaign_id: str, issues: Sequence[IssueView], today: date | None
 ) -> CorrespondenceView:
     access = get_reader_access(session, actor, campaign_id) if issues else MemberAccess.standing
-    if access is None:
+    if access and (followed := limit_to_signed_recipients(session, actor, issues)):
+        issues = followed
+    elif issues:
+        access = None
         issues = tuple(
             row for row in issues if may_read_letter(session, actor, load_letter(session, row.letter_id))
         )
@@ -214,8 +222,11 @@ def get_issue_correspondence(
 ) -> IssueCorrespondence:
     """Return one letter's part of `get_correspondence`. Raise `NotFound` if the actor has no access."""
     issue = _get_issue(session, actor, issue_id)
+    access = _require_access(session, actor, issue_id)
     issues = letters.list_campaign_issues(session, issue.campaign_id) if issue.editions else (issue,)
-    entries, _ = _load_letters(session, actor, issues, today, _require_access(session, actor, issue_id))
+    entries, _ = _load_letters(
+        session, actor, limit_to_signed_recipients(session, actor, issues), today, access
+    )
     return next(entry for entry in entries if entry.issue.id == issue_id)
 
 
@@ -502,6 +513,10 @@ def _require_access(session: Session, actor: Actor, issue_id: str) -> MemberAcce
     access = get_reader_access(session, actor, campaign_id)
     if access is None or access is MemberAccess.standing:
         raise NotFound
+    if actor.member_id is not None:
+        issues = letters.list_campaign_issues(session, campaign_id)
+        if all(issue.id != issue_id for issue in limit_to_signed_recipients(session, actor, issues)):
+            raise NotFound
     return access
 
 

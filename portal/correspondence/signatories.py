@@ -17,19 +17,19 @@ from portal.members.member_merge import list_company_ids, map_merged_ids
 
 
 @db.cached_query
-def map_signatures(session: Session, campaign_id: str) -> Mapping[str, bool]:
-    """Map each member on a sealed letter or supplement, by current ID, to whether a signature remains.
+def map_signatures(session: Session, campaign_id: str) -> Mapping[str, tuple[str, ...]]:
+    """Map each member on a sealed letter or supplement, by current ID, to the issues that it still signs.
 
-    None remains on a supplement that was withdrawn.
+    No signature remains on a supplement that was withdrawn.
     """
     merged = map_merged_ids(session)
     issues = (get_issue_row(session, issue_id) for issue_id in list_sealed_ids(session, campaign_id))
-    remains: dict[str, bool] = {}
+    remains: dict[str, tuple[str, ...]] = {}
     for signature in list_signatures(session, *issues, with_withdrawn=True):
         if not signature.is_supporter:
             company_id = merged.get(signature.member_id, signature.member_id)
             has_ended = signature.is_withdrawn or _is_on_ended_supplement(session, signature)
-            remains[company_id] = remains.get(company_id) or not has_ended
+            remains[company_id] = remains.get(company_id, ()) + (() if has_ended else (signature.issue.id,))
     return remains
 
 

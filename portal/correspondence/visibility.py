@@ -1,5 +1,7 @@
 """Access control for a campaign's correspondence: who may see it, and in how much detail."""
 
+from collections.abc import Sequence
+
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
@@ -8,12 +10,15 @@ from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.declines import has_declined
 from portal.campaigns.participation import has_joined
+from portal.campaigns.recipients import is_same_or_respelled
 from portal.core.actor import Actor, get_code_request_id, require_permission
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
 from portal.correspondence import emails
+from portal.correspondence.dto import has_same_recipient
 from portal.correspondence.models import Delivery, DeliveryState, MemberAccess, MemberAccessSetting
 from portal.correspondence.signatories import list_signatory_members, map_signatures
+from portal.letters.dto import IssueView
 from portal.members.member_merge import list_represented_ids
 from portal.members.seats.service import list_person_seats
 
@@ -82,6 +87,25 @@ def get_reader_access(session: Session, actor: Actor, campaign_id: str) -> Membe
     if has_declined(session, campaign_id, list_represented_ids(session, actor)):
         return None
     return get_member_access(session, campaign_id)
+
+
+def limit_to_signed_recipients(
+    session: Session, actor: Actor, issues: Sequence[IssueView]
+) -> Sequence[IssueView]:
+    """Return those of a case's *issues* whose deliveries, responses and demands concern the actor.
+
+    If the case has several recipients, a company follows only those to which it signed a letter or
+    supplement. The recipient of an unissued letter counts, because companies join the case to sign it.
+    """
+    sealed = [issue for issue in issues if issue.editions]
+    if actor.member_id is None or not sealed:
+        return issues
+    case = campaigns.load_campaign(session, sealed[0].campaign_id)
+    if all(is_same_or_respelled(one.editions[0].projection["addressee"], case.addressee) for one in sealed):
+        return issues
+    signed_ids = map_signatures(session, case.id).get(actor.member_id, ())
+    signed = [issue for issue in sealed if issue.id in signed_ids]
+    return [issue for issue in sealed if any(has_same_recipient(issue, one) for one in signed)]
 
 
 def set_member_access(

@@ -1,5 +1,6 @@
 """Each letter of a case has its own recipient, although the case stores only the current one."""
 
+from contextlib import suppress
 from dataclasses import replace
 from datetime import date
 from functools import partial
@@ -9,7 +10,9 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.forms import format_addressee
-from portal.core.errors import ValidationError
+from portal.core.errors import NotFound, ValidationError
+from portal.correspondence import service
+from portal.correspondence.demand_status import Assessment
 from portal.correspondence.email_draft import build_draft
 from portal.correspondence.escalation import documents
 from portal.correspondence.escalation import service as escalation
@@ -155,3 +158,40 @@ def test_address_of_another_recipient_needs_confirmation_and_is_not_listed(issue
         draft = issued.run(build_draft, issue_id=issue.id, installation=issued.installation)
         assert list(draft.addresses.last) == [address]
         assert draft.list_new_readers([address], ()) == []
+
+
+def record_reply(issued, issue):
+    demands = issued.run(service.list_issue_demands, issue_id=issue.id)
+    assessed = {demand.number: Assessment.refused for demand in demands}
+    reply = {"received_at": AT, "from_text": "Counsel", "summary": "No.", "assessed": assessed}
+    return issued.run(service.record_response, issue_id=issue.id, **reply)
+
+
+def list_read_replies(issued, member, replies):
+    """Return the replies that a member can open, which must be those in its correspondence."""
+    actor, opened = issued.member(member), []
+    for reply in replies:
+        with suppress(NotFound):
+            opened.append(db.read(service.get_response, actor, response_id=reply.id).id)
+    view = db.read(service.get_correspondence, actor, campaign_id=issued.scenario.campaign_id)
+    assert [reply.id for letter in view.issues for reply in letter.responses] == opened
+    assert {status.last_mention.issue.id for status in view.demands} <= {one.issue.id for one in view.issues}
+    return [reply for reply in replies if reply.id in opened]
+
+
+def test_company_reads_replies_only_from_recipients_to_which_it_signed(issued):
+    first = record_reply(issued, issued.letter)
+    issued.issue_supplement(3)
+    issued.scenario.start_follow_up()
+    issued.scenario.publish()
+    issued.issue_with(0, 4)
+    second = record_reply(issued, issue_to_ministry(issued, 0, 5))
+    expected = {0: [first, second], 1: [first], 3: [first], 4: [first], 5: [second]}
+    assert {member: list_read_replies(issued, member, [first, second]) for member in expected} == expected
+
+
+def test_company_asked_about_an_unissued_letter_to_another_recipient_reads_no_reply(issued):
+    reply = record_reply(issued, issued.letter)
+    issued.scenario.start_follow_up()
+    change_recipient(issued.scenario.staff, issued.scenario.campaign_id, names={"en": MINISTRY})
+    assert [list_read_replies(issued, member, [reply]) for member in (0, 5)] == [[reply], []]

@@ -104,7 +104,7 @@ def insert_actors(*actors: Actor, **person: Any) -> None:
 def insert_campaign(campaign_id: str, states: Mapping[str, str], **values: Any) -> None:
     """Insert a campaign, in which the members that *states* names take part."""
     with db.transaction() as session:
-        insert(session, "campaign", id=campaign_id, addressee={"names": {"en": "X"}}, **values)
+        insert(session, "campaign", id=campaign_id, **{"addressee": {"names": {"en": "X"}}, **values})
         for member_id, state in states.items():
             insert(session, "participation", campaign_id=campaign_id, member_id=member_id, state=state)
 

@@ -87,7 +87,7 @@ def create_correspondence_fixture() -> CorrespondenceFixture:
     fixture = CorrespondenceFixture(new_id(), new_id(), new_id(), make_actor(*ALL_STAFF, at=AT), *actors)
     insert_actors(fixture.staff, *actors)
     states = dict(zip(member_ids, ("joined", "joined", "declined"), strict=False))
-    insert_campaign(fixture.campaign_id, states, title={"en": "Case"})
+    insert_campaign(fixture.campaign_id, states, title={"en": "Case"}, addressee=PROJECTION["addressee"])
     with db.transaction() as session:
         for number, (issue_id, state) in enumerate(
             {fixture.issue_id: "sealed", fixture.reserved_id: "reserved"}.items()
