@@ -26,22 +26,22 @@ _LOG_KIND: Final = "correspondence:notification:queued"
 
 
 def announce_responses(session: Session, actor: Actor, *, campaign_id: str, response_id: str | None) -> None:
-    """Send each signatory one email about the responses that are new to it, or only about *response_id*."""
+    """Email each signatory once per letter about the responses that are new to it, or only *response_id*."""
     campaigns.lock_campaign(session, campaign_id)
     for member_id in list_signatory_members(session, campaign_id):
         # Read as the company, so that the email follows the same rules as its page. That page shows
         # the date and outcomes even of a response whose text is withheld.
         reader = replace(actor, member_id=member_id, roles=frozenset({Role.signatory}))
-        events = [
-            event
-            for letter in service.get_correspondence(session, reader, campaign_id=campaign_id).issues
-            for response in letter.responses
-            if response_id in {None, response.id}
-            if not _was_notified(session, event := f"response:{response.id}:{member_id}")
-        ]
-        if events and emails.notify_member(session, actor, "correspondence/response", campaign_id, member_id):
-            for event in events:
-                _mark_notified(session, actor, event)
+        for letter in service.get_correspondence(session, reader, campaign_id=campaign_id).issues:
+            events = [
+                event
+                for response in letter.responses
+                if response_id in {None, response.id}
+                if not _was_notified(session, event := f"response:{response.id}:{member_id}")
+            ]
+            if events and emails.notify_response(session, actor, letter.issue, member_id):
+                for event in events:
+                    _mark_notified(session, actor, event)
 
 
 def list_overdue_cases(session: Session, actor: Actor, settings: Settings) -> list[str]:

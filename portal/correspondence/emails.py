@@ -10,7 +10,10 @@ from portal.campaigns.member_emails import list_link_holders, notify_people
 from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.core.permissions import POLICY, Permission, Role
+from portal.correspondence.signatories import map_signatures
 from portal.jobs import queue
+from portal.letters import service as letters
+from portal.letters.dto import IssueView
 from portal.members.registry.service import load_member
 from portal.members.seats.service import list_active_seats
 from portal.signoffs.emails import list_recipients, notify_company
@@ -25,6 +28,12 @@ def announce_replies(
     """Enqueue the job that announces one response, or all of them, to the signatories that may read it."""
     payload = {"campaign_id": campaign_id, "response_id": response_id}
     queue.enqueue_job(session, REPLIES_JOB, f"{REPLIES_JOB}:{new_id()}", payload, actor.at)
+
+
+def notify_response(session: Session, actor: Actor, issue: IssueView, member_id: str) -> bool:
+    """Tell a member that a letter was answered. Return False if there is nobody to email."""
+    context = _describe_letter(issue)
+    return notify_member(session, actor, "correspondence/response", issue.campaign_id, member_id, **context)
 
 
 def notify_inquiry_raised(
@@ -57,7 +66,10 @@ def notify_mentions(
 def notify_mandate_requested(
     session: Session, actor: Actor, campaign_id: str, member_ids: Collection[str]
 ) -> None:
+    """Ask each signatory member for a mandate, naming the first letter with a recipient that it signed."""
+    issues = [one for one in letters.list_campaign_issues(session, campaign_id) if not one.is_statement]
     for member_id in member_ids:
+        signed = [one for one in issues if one.id in map_signatures(session, campaign_id)[member_id]]
         notify_member(
             session,
             actor,
@@ -66,6 +78,7 @@ def notify_mandate_requested(
             member_id,
             roles=(Role.signatory,),
             page=f"/campaigns/{campaign_id}/mandate",
+            **(_describe_letter(signed[0]) if signed else {}),
         )
 
 
@@ -117,9 +130,10 @@ def notify_case_staff(
 
 
 def _describe_case(session: Session, campaign_id: str) -> dict[str, Any]:
-    campaign = campaigns.load_campaign(session, campaign_id)
-    return {
-        "title": dict(campaign.title),
-        "addressees": list_recipients(campaign.addressee),
-        "page": f"/campaigns/{campaign_id}/correspondence",
-    }
+    title = campaigns.load_campaign(session, campaign_id).title
+    return {"title": dict(title), "page": f"/campaigns/{campaign_id}/correspondence"}
+
+
+def _describe_letter(issue: IssueView) -> dict[str, Any]:
+    letter = issue.editions[0].projection
+    return {"title": dict(letter["subject"]), "addressees": list_recipients(letter["addressee"])}

@@ -29,6 +29,7 @@ from tests.support.letters.issued import IssuedLetterFixture
 from tests.support.scenario import AT
 from tests.support.signoffs.requests import EMAIL, send_request
 
+MINISTRY = "Ministry of Culture"
 SIGNATORIES = [f"Company {number}, Inc." for number in range(3)]
 
 
@@ -90,6 +91,26 @@ def test_reply_is_announced_once_to_every_signatory_even_if_its_text_is_withheld
     assert list_notified(issued) == []
     run_in_case(issued, void_entry, entry_id=record_reply(issued).id, reason="A mistake.")
     assert list_notified(issued) == []
+
+
+@pytest.mark.variation
+def test_emails_name_the_letter_and_recipient_that_they_concern(issued):
+    first = issued.letter.editions[0].projection
+    second = issued.issue_to(MINISTRY, 0, 3)
+    for issue, subject, recipient, companies in (
+        (issued.letter, first["subject"]["en"], first["addressee"]["names"]["en"], SIGNATORIES),
+        (second, "Fees", MINISTRY, ["Company 0, Inc.", "Company 3, Inc."]),
+    ):
+        issued.letter = issue
+        record_reply(issued)
+        emails = take_emails(issued, "response")
+        assert sorted(company for _to, company, _text in emails) == companies
+        for _to, _company, text in emails:
+            assert f"Response received: {subject}" in text
+            assert f"its letter to {recipient}" in text
+    run_in_case(issued, mandates.request_mandates)
+    emails = take_emails(issued, "mandate_request")
+    assert [company for _to, company, text in emails if MINISTRY in text] == ["Company 3, Inc."]
 
 
 def test_replies_that_are_shared_later_are_announced_together_and_once(issued):

@@ -1,7 +1,6 @@
 """Each letter of a case has its own recipient, although the case stores only the current one."""
 
 from contextlib import suppress
-from dataclasses import replace
 from datetime import date
 from functools import partial
 
@@ -17,8 +16,6 @@ from portal.correspondence.email_draft import build_draft
 from portal.correspondence.escalation import documents
 from portal.correspondence.escalation import service as escalation
 from portal.correspondence.letter_email import LetterEmail, send_letter
-from portal.drafting.follow_ups import create_follow_up_letter
-from portal.drafting.service import load_revision
 from tests.support.app import client_of
 from tests.support.campaigns import change_recipient
 from tests.support.client import Page, submit
@@ -132,22 +129,9 @@ def test_related_letter_does_not_readdress_an_unissued_one(app_and_letter):
     assert read_addressee(issued) == before
 
 
-def issue_to_ministry(issued, *members):
-    """Issue the last letter's text again, with another subject and recipient."""
-    scenario = issued.scenario
-    text = db.fetch(load_revision, scenario.round.revision_id).document
-    text = replace(text, subject=dict.fromkeys(text.subject, "Fees"))
-    scenario.letter_id = db.run(
-        create_follow_up_letter, scenario.staff, letter_id=scenario.letter_id, text=text
-    ).id
-    change_recipient(scenario.staff, scenario.campaign_id, names={"en": MINISTRY})
-    scenario.publish()
-    return issued.issue_with(*members)
-
-
 def test_address_of_another_recipient_needs_confirmation_and_is_not_listed(issued):
     own, other = "legal@recipient.example", "desk@ministry.example"
-    second = issue_to_ministry(issued, 0, 1)
+    second = issued.issue_to(MINISTRY, 0, 1)
     send = partial(issued.run, send_letter, installation=issued.installation)
     send(email=LetterEmail(to=[own]))
     send(issue_id=second.id, email=LetterEmail(to=[other], new_readers=[other]))
@@ -185,7 +169,7 @@ def test_company_reads_replies_only_from_recipients_to_which_it_signed(issued):
     issued.scenario.start_follow_up()
     issued.scenario.publish()
     issued.issue_with(0, 4)
-    second = record_reply(issued, issue_to_ministry(issued, 0, 5))
+    second = record_reply(issued, issued.issue_to(MINISTRY, 0, 5))
     expected = {0: [first, second], 1: [first], 3: [first], 4: [first], 5: [second]}
     assert {member: list_read_replies(issued, member, [first, second]) for member in expected} == expected
 

@@ -1,7 +1,7 @@
 """Real issued letters: one whose signers have personal links, and one signed by three of six members."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date, timedelta
 
 import pytest
@@ -11,10 +11,13 @@ from portal import db
 from portal.audit import log
 from portal.core.actor import Actor
 from portal.correspondence.escalation.service import start_follow_up_letter
+from portal.drafting.follow_ups import create_follow_up_letter
+from portal.drafting.service import load_revision
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.dto import IssueView
 from portal.letters.installation import Installation
+from tests.support.campaigns import change_recipient
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS, SignoffScenario
 from tests.support.scenario_snapshots import run_or_restore
@@ -141,6 +144,18 @@ class IssuedLetterFixture:
         edit()
         self.scenario.publish()
         return self.issue_with(0, 2)
+
+    def issue_to(self, recipient: str, *members: int) -> IssueView:
+        """Issue the last letter's text to another organization, with the subject "Fees"."""
+        scenario = self.scenario
+        text = db.fetch(load_revision, scenario.round.revision_id).document
+        text = replace(text, subject=dict.fromkeys(text.subject, "Fees"))
+        scenario.letter_id = db.run(
+            create_follow_up_letter, scenario.staff, letter_id=scenario.letter_id, text=text
+        ).id
+        change_recipient(scenario.staff, scenario.campaign_id, names={"en": recipient})
+        scenario.publish()
+        return self.issue_with(*members)
 
     def member(self, number: int) -> Actor:
         """Return the signer of the member at index *number*."""
