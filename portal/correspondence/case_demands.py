@@ -18,7 +18,7 @@ from portal.correspondence.demand_status import (
     Mention,
     compute_demand_statuses,
 )
-from portal.correspondence.dto import CorrespondenceView, ResponseView
+from portal.correspondence.dto import CorrespondenceView, ResponseView, has_same_recipient
 
 
 def group_mentions(mentions: Sequence[Mention], links: Mapping[str, str]) -> list[list[Mention]]:
@@ -51,7 +51,8 @@ def _repeats(mention: Mention, earlier: Mention, links: Mapping[str, str]) -> bo
     follows = earlier.issue.successor == mention.issue.reference or earlier.issue.reference in str(
         [letter["subject"], letter["sections"]]
     )
-    return follows and bool(wording) and wording == earlier.demand.text.get(language, "").split()
+    is_same = bool(wording) and wording == earlier.demand.text.get(language, "").split()
+    return follows and is_same and has_same_recipient(mention.issue, earlier.issue)
 
 
 def compute_case_status(

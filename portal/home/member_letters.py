@@ -57,6 +57,7 @@ class _Row:
     company: Mapping[str, str]
     started_at: datetime
     page: _Link
+    recipient: Mapping[str, str] | None = None
     status: LazyMessage | None = None
     task: _Task | None = None
     issued: SignerSummary | None = None
@@ -148,7 +149,10 @@ def _build_row(session: Session, actor: Actor, stage: Stage, *, asks_mandate: bo
         )
     if actor.grant:
         actor = replace(actor, grant=replace(actor.grant, round_id=view.id, letter_id=view.letter_id))
-    row = _Row(subject=stage.subject, company=company, started_at=view.opened_at, page=page)
+    recipient = view.frame["addressee"]["names"]
+    row = _Row(
+        subject=stage.subject, company=company, started_at=view.opened_at, page=page, recipient=recipient
+    )
     if view.frozen_at and find_letter_withdrawal(session, view.letter_id, with_reason=False):
         return replace(row, status=msg("The letter has been withdrawn"))
     if view.frozen_at and (issued := find_signer_summary(session, actor, round_=view, for_member=False)):

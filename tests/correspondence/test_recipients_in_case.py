@@ -1,5 +1,6 @@
 """Each letter of a case has its own recipient, although the case stores only the current one."""
 
+import re
 from contextlib import suppress
 from datetime import date
 from functools import partial
@@ -10,12 +11,14 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.forms import format_addressee
 from portal.core.errors import NotFound, ValidationError
-from portal.correspondence import service
+from portal.correspondence import chronology, service
 from portal.correspondence.demand_status import Assessment
+from portal.correspondence.dto import ManualDelivery
 from portal.correspondence.email_draft import build_draft
 from portal.correspondence.escalation import documents
 from portal.correspondence.escalation import service as escalation
 from portal.correspondence.letter_email import LetterEmail, send_letter
+from portal.correspondence.models import DeliveryChannel
 from tests.support.app import client_of
 from tests.support.campaigns import change_recipient
 from tests.support.client import Page, submit
@@ -179,3 +182,52 @@ def test_company_asked_about_an_unissued_letter_to_another_recipient_reads_no_re
     issued.scenario.start_follow_up()
     change_recipient(issued.scenario.staff, issued.scenario.campaign_id, names={"en": MINISTRY})
     assert [list_read_replies(issued, member, [reply]) for member in (0, 5)] == [[reply], []]
+
+
+@pytest.mark.variation
+def test_each_recipient_has_its_own_notice(app_and_letter, monkeypatch):
+    app, issued = app_and_letter
+    second = issued.issue_to(MINISTRY, 0)
+    for issue in (issued.letter, second):
+        sent = ManualDelivery(channel=DeliveryChannel.email, to_text="Legal", at=AT)
+        issued.run(service.record_delivery, issue_id=issue.id, sent=sent)
+    record_reply(issued, second)
+    monkeypatch.setattr(
+        chronology, "get_chronology", partial(chronology.get_chronology, today=date(2099, 1, 1))
+    )
+    case = f"/campaigns/{issued.scenario.campaign_id}"
+    page = client_of(app, issued.scenario.staff).get(f"{case}/correspondence").text
+    parts = [
+        "A response is overdue",
+        f"/issues/{issued.letter.id}/responses/new",
+        f"{case}/next?letter={issued.letter.id}",
+        "The recipient has responded",
+        f"/issues/{second.id}/responses/new",
+        f"{case}/next?letter={second.id}",
+    ]
+    assert re.findall("|".join(map(re.escape, parts)), page) == parts
+
+
+@pytest.mark.variation
+def test_members_pages_name_the_recipient_of_each_letter(app_and_letter):
+    app, issued = app_and_letter
+    first = f"To: {issued.letter.editions[0].projection['addressee']['names']['en']}"
+    second = issued.issue_to(MINISTRY, 0)
+    record_reply(issued, issued.letter)
+    client = client_of(app, issued.member(0))
+    page = client.get("/", follow_redirects=True).text
+    assert first in page
+    assert f"To: {MINISTRY}" in page
+    page = client.get(f"/campaigns/{issued.scenario.campaign_id}/correspondence").text
+    assert f" · {issued.letter.reference} · {first}</p>" in page
+    assert f"<h2>{second.reference} · To: {MINISTRY}</h2>" in page
+    assert f"{first} · " in client.get(f"/rounds/{second.round_id}/sign", follow_redirects=True).text
+
+
+@pytest.mark.variation
+def test_same_demand_of_another_recipient_is_answered_separately(issued):
+    rename = partial(change_recipient, issued.scenario.staff, issued.scenario.campaign_id)
+    second = issued.issue_follow_up(edit=partial(rename, names={"en": MINISTRY}))
+    record_reply(issued, second)
+    statuses = issued.run(service.get_issue_correspondence, today=AT.date()).demands
+    assert {status.assessment for status in statuses} == {Assessment.unanswered}
