@@ -1,5 +1,6 @@
 """Find out whether a round depends on a campaign's settings, and which of them it has frozen."""
 
+import json
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -11,8 +12,10 @@ from portal.campaigns.letter_options import load_letter_options
 from portal.campaigns.models import Campaign
 from portal.core.assurance import Assurance
 from portal.core.letter import layouts
+from portal.core.letter.addressee import Addressee
 from portal.core.letter.frame import Exhibit, Frame
 from portal.drafting.models import Letter
+from portal.signoffs.corrections.models import Amendment, Correction
 from portal.signoffs.models import (
     APPROVALS,
     Countersignature,
@@ -49,6 +52,27 @@ def has_issued_letter(session: Session, campaign_id: str) -> bool:
     """Return True if a round of the campaign was frozen for issuing."""
     in_case = Letter.campaign_id == campaign_id, Round.letter_id == Letter.id
     return bool(session.scalar(sa.select(sa.exists().where(*in_case, Round.frozen_at.is_not(None)))))
+
+
+def map_issued_addressees(session: Session, *where: sa.ColumnElement[bool]) -> dict[str, Addressee]:
+    """Return the addressee that each issued letter prints, by letter id. *where* filters the rounds."""
+    query = (
+        sa.select(Round.letter_id, db.json_field(Round.frame, "addressee"), Correction.addressee)
+        .outerjoin(Amendment, Amendment.round_id == Round.id)
+        .outerjoin(Correction, Correction.id == Amendment.correction_id)
+        .where(Round.frozen_at.is_not(None), *where)
+        .order_by(Amendment.number)
+    )
+    found: dict[str, Addressee] = {}
+    for letter_id, frozen, corrected in session.execute(query):
+        found[letter_id] = corrected or found.get(letter_id) or json.loads(frozen)
+    return found
+
+
+def find_issued_addressee(session: Session, letter_id: str, round_id: str | None) -> Addressee | None:
+    """Return the addressee of an issued letter, or of the *round_id* that a supplement repeats."""
+    is_own = Round.id == round_id if round_id else Round.letter_id == letter_id
+    return next(iter(map_issued_addressees(session, is_own).values()), None)
 
 
 def list_shortenable_round_ids(session: Session, campaign_id: str, member_id: str) -> list[str]:

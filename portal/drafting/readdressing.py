@@ -7,6 +7,7 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.campaigns.recipients import is_replaced, is_same_or_respelled, list_address_lines
+from portal.campaigns.signing_rounds import find_issued_addressee
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg, multilingual_message
@@ -17,8 +18,38 @@ from portal.document.inline import to_plain_text
 from portal.document.plain_text import SourceParser
 from portal.drafting import service, working_copy
 from portal.drafting.composition.composer import format_address_with_agent
+from portal.drafting.follow_ups import list_active_letters
 from portal.drafting.imports.head_order import find_salutation
 from portal.lib.name_changes import split_name
+
+
+def get_letter_addressee(session: Session, letter: service.LetterView) -> Addressee:
+    """Return the letter's own addressee, without any agent for service. The caller checks access.
+
+    An issued letter and its supplements have the printed one, once the case has moved on from it.
+    """
+    stored = campaigns.load_campaign(session, letter.campaign_id).addressee
+    if not (letter.is_issued or letter.supplements):
+        return stored
+    round_id = letter.supplements.round_id if letter.supplements else None
+    if (printed := find_issued_addressee(session, letter.id, round_id)) is None:
+        return stored
+    is_same = is_same_or_respelled(printed, stored)
+    others = (one for one in list_active_letters(session, letter.campaign_id) if not one.supplements)
+    if is_same and not letter.supplements and all(one.number <= letter.number for one in others):
+        return stored
+    return {**_remove_agent(letter, printed), "email": stored.get("email") if is_same else None}
+
+
+def _remove_agent(letter: service.LetterView, printed: Addressee) -> Addressee:
+    """Remove the agent for service, which is added again from the letter's brief when it is printed."""
+    agent = (letter.brief.get("addressee") or {}).get("agent")
+
+    def remove(address: Mapping[str, list[str]]) -> dict[str, list[str]]:
+        added = format_address_with_agent(dict.fromkeys(address, ()), agent)
+        return {code: lines[: len(lines) - len(added[code])] for code, lines in address.items()}
+
+    return edit_main_address(printed, remove)
 
 
 def restore_recipient(session: Session, actor: Actor, letter_id: str, printed: Addressee) -> None:
@@ -34,14 +65,7 @@ def restore_recipient(session: Session, actor: Actor, letter_id: str, printed: A
     is_same = is_same_or_respelled(printed, campaigns.load_campaign(session, letter.campaign_id).addressee)
     if is_same and (is_latest or any(one.is_editable for one in letters)):
         return
-    # A follow-up has the same brief, from which the agent for service is added again.
-    agent = (letter.brief.get("addressee") or {}).get("agent")
-
-    def remove_agent(address: Mapping[str, list[str]]) -> dict[str, list[str]]:
-        added = format_address_with_agent(dict.fromkeys(address, ()), agent)
-        return {code: lines[: len(lines) - len(added[code])] for code, lines in address.items()}
-
-    _readdress(session, actor, letter.campaign_id, edit_main_address(printed, remove_agent))
+    _readdress(session, actor, letter.campaign_id, _remove_agent(letter, printed))
 
 
 def take_recipient(session: Session, actor: Actor, campaign_id: str, entered: Addressee) -> None:

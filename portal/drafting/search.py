@@ -12,14 +12,19 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.campaigns.declines import list_excluded_members
 from portal.campaigns.participation import get_joined_campaign_ids
+from portal.campaigns.signing_rounds import map_issued_addressees
 from portal.core.actor import Actor, require_permission
+from portal.core.letter.addressee import Addressee
 from portal.core.permissions import Permission
 from portal.drafting.models import Letter, Revision
 
 
 @dataclass(frozen=True, kw_only=True)
 class LetterTitle:
-    """A letter's title by language, for cross-campaign lists. ``revision`` is 0 if none is published."""
+    """A letter's title by language, for cross-campaign lists. ``revision`` is 0 if none is published.
+
+    Only an issued letter has its own ``addressee``. The others have their campaign's.
+    """
 
     id: str
     campaign_id: str
@@ -29,6 +34,7 @@ class LetterTitle:
     abandoned: bool
     created_at: datetime | None = None
     is_supplement: bool = False
+    addressee: Addressee | None = None
 
 
 def list_letter_titles(session: Session, actor: Actor) -> tuple[LetterTitle, ...]:
@@ -67,6 +73,7 @@ def list_letter_titles(session: Session, actor: Actor) -> tuple[LetterTitle, ...
     rows: list[Any] = [
         row[:-1] for row in session.execute(query) if actor.member_id not in (row.dropped or ())
     ]
+    addressees = map_issued_addressees(session)
     return tuple(
         LetterTitle(
             id=letter_id,
@@ -77,6 +84,7 @@ def list_letter_titles(session: Session, actor: Actor) -> tuple[LetterTitle, ...
             abandoned=abandoned_at is not None,
             created_at=created,
             is_supplement=bool(supplements),
+            addressee=addressees.get(letter_id),
         )
         for letter_id, campaign_id, number, abandoned_at, brief, revision, text, created, supplements in rows
         if actor.is_staff or actor.member_id not in list_excluded_members(session, campaign_id, number)

@@ -9,11 +9,14 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.letter.addressee import Addressee
 from portal.drafting import service as drafting
+from portal.drafting.follow_ups import list_supplement_ids
+from portal.drafting.readdressing import get_letter_addressee
+from portal.letters.service import find_letter_issue
 from portal.members.member_merge import map_merged_ids
 from portal.sending import drafts, terms
 from portal.sending.matching import inspect_signers
 from portal.sending.signers import Signer
-from portal.signoffs.requests.service import get_latest_signers
+from portal.signoffs.requests.service import get_latest_signers, list_letter_requests
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 
 
@@ -26,7 +29,7 @@ def copy_with_settings(
     """
     original = drafting.get_letter(session, actor, letter_id=letter_id)
     source = campaigns.get_campaign(session, actor, original.campaign_id)
-    letter = drafts.copy_letter(session, actor, addressee=addressee, letter_id=letter_id, readdress=True)
+    letter = drafts.copy_letter(session, actor, addressee=addressee, letter_id=letter_id)
     campaign, merged = campaigns.get_campaign(session, actor, letter.campaign_id), map_merged_ids(session)
     campaigns.update_campaign(
         session,
@@ -41,7 +44,9 @@ def copy_with_settings(
     )
     options = source.letter_options
     if campaign.addressee["names"] != source.addressee["names"]:
-        options = replace(options, recipient_language="", cites_list=False)
+        options = replace(options, recipient_language="")
+    if campaign.addressee["names"] != get_letter_addressee(session, original)["names"]:
+        options = replace(options, cites_list=False)
     issuers = {merged.get(key, key) for key in source.issuers}
     campaigns.set_letter_options(session, actor, campaign_id=campaign.id, options=options, issuers=issuers)
     drafts.store_signers(session, letter.id, _list_signers(session, actor, original, merged))
@@ -54,9 +59,14 @@ def _list_signers(
 ) -> list[Signer]:
     """Return a signer for each remaining member that was asked, so the list reveals nobody's answer."""
     planned = inspect_signers(session, actor, original, drafts.list_planned_signers(session, original.id))
-    asked = {*get_latest_signers(session, actor, campaign_id=original.campaign_id)}
-    for view in list_letter_rounds(session, original.id)[:1]:
-        asked |= {line.member_id for line in get_roll(session, view.id)}
+    issue, asked = find_letter_issue(session, original.id), set[str]()
+    supplement_ids = list_supplement_ids(session, original.campaign_id, issue.reference) if issue else []
+    for letter_id in (original.id, *supplement_ids):
+        asked.update(list_letter_requests(session, actor, letter_id=letter_id))
+        for view in list_letter_rounds(session, letter_id)[:1]:
+            asked |= {line.member_id for line in get_roll(session, view.id)}
+    if not (asked or planned):
+        asked.update(get_latest_signers(session, actor, campaign_id=original.campaign_id))
     listed = {match.key: replace(match.signer, member_id=match.key) for match in planned if match.member}
     member_ids = {merged.get(key, key) for key in (*asked, *listed)}
     current = [

@@ -25,6 +25,7 @@ from portal.drafting.address_fields import derive_addressee
 from portal.drafting.follow_ups import list_supplement_ids
 from portal.drafting.imports import service as imports
 from portal.drafting.imports.reader import ImportedLetter
+from portal.drafting.readdressing import get_letter_addressee
 from portal.letters.service import find_letter_issue
 from portal.letters.supplements import start_supplement
 from portal.lib.company_names import get_base_key
@@ -109,17 +110,12 @@ def create_letter(
 
 
 def copy_letter(
-    session: Session,
-    actor: Actor,
-    *,
-    addressee: Addressee,
-    letter_id: str,
-    readdress: bool = False,
+    session: Session, actor: Actor, *, addressee: Addressee, letter_id: str
 ) -> drafting.LetterView:
     """Create a campaign with a copy of an earlier letter. A nameless *addressee* keeps that letter's."""
     original = drafting.get_letter(session, actor, letter_id=letter_id)
     if is_statement(addressee):
-        earlier = campaigns.get_campaign(session, actor, original.campaign_id).addressee
+        earlier = get_letter_addressee(session, original)
         addressee = normalize_addressee(
             {**earlier, "cc": addressee.get("cc") or earlier.get("cc", [])}, earlier
         )
@@ -127,9 +123,7 @@ def copy_letter(
         language = next((code for code in original.languages if code != "ja"), "ja")
         addressee = derive_addressee({language: next(iter(blocks.values()))})
     campaign = create_campaign(session, actor, addressee=addressee, subject=original.title)
-    return imports.copy_letter(
-        session, actor, campaign_id=campaign.id, letter_id=letter_id, readdress=readdress
-    )
+    return imports.copy_letter(session, actor, campaign_id=campaign.id, letter_id=letter_id)
 
 
 def save_signers(

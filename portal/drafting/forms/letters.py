@@ -88,7 +88,7 @@ def _label_copy(letter: search.LetterTitle, recipient: Mapping[str, str]) -> str
     language, style = current_language(), get_date_style()
     parts = (
         get_localized_text(letter.title, language),
-        get_localized_text(recipient, language),
+        get_localized_text(letter.addressee["names"] if letter.addressee else recipient, language),
         format_day(to_local_time(letter.created_at, style).date(), style) if letter.created_at else "",
         "" if letter.revision else msg("Draft").render(language),
     )

@@ -34,6 +34,7 @@ from portal.drafting.imports.parts import PART_LABELS, REPLACED_PARTS, Assignmen
 from portal.drafting.imports.passages import split_passages
 from portal.drafting.imports.source_details import NamedSender, find_other_name, list_named_senders, read_date
 from portal.drafting.models import Letter
+from portal.drafting.readdressing import get_letter_addressee
 from portal.drafting.service import LetterView
 from portal.lib.storage.store import FileStore
 from portal.members.registry.service import find_association, get_association
@@ -205,14 +206,12 @@ def _store_files(
         store_images(session, actor, images=imported.images.values(), files=files)
 
 
-def copy_letter(
-    session: Session, actor: Actor, *, campaign_id: str, letter_id: str, readdress: bool = False
-) -> LetterView:
+def copy_letter(session: Session, actor: Actor, *, campaign_id: str, letter_id: str) -> LetterView:
     """Create a letter from the latest revision of another, in any campaign, or from its working copy.
 
-    A copy loses the sender's own reference. With *readdress*, one for another recipient also loses its other
-    references and its salutation. If it lost anything, its brief has ``has_removed_lines``. A finished PDF
-    cannot be readdressed, so such a copy always has only its subject.
+    A copy loses the sender's own reference. One for another recipient also loses its other references and
+    its salutation. If it lost anything, its brief has ``has_removed_lines``. A finished PDF cannot be
+    readdressed, so such a copy has only its subject.
     """
     require_permission(actor, Permission.letter_create)
     names = campaigns.get_campaign(session, actor, campaign_id).addressee["names"]
@@ -226,12 +225,10 @@ def copy_letter(
         )
         if original.pdf_file:
             document = attach_pdf(session, document, original.pdf_file)
-    is_readdressed = names != campaigns.load_campaign(session, original.campaign_id).addressee["names"]
+    is_readdressed = names != get_letter_addressee(session, original)["names"]
     if is_readdressed and document.pdf:
         document = replace(document, pdf=None, sections=dict.fromkeys(document.languages, ()))
-    text = remove_own_references(
-        _drop_recipient_blocks(document) if readdress and is_readdressed else document
-    )
+    text = remove_own_references(_drop_recipient_blocks(document) if is_readdressed else document)
     letter = _add_own_letter(
         session, actor, campaign_id, text, {} if text == document else {"has_removed_lines": True}
     )

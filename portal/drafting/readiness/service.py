@@ -16,6 +16,7 @@ from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.library import load_current_clauses
 from portal.drafting.imports.conventions import ANNEX_WORD
+from portal.drafting.readdressing import get_letter_addressee
 from portal.drafting.readiness import checks
 from portal.drafting.readiness.consistency_checks import (
     AnnexDoubt,
@@ -74,7 +75,7 @@ def _build_input(
     is_follow_up = not letter.origins  # It has its letter's brief, but was not composed from the clauses.
     by_text = holds.load_holds_by_text(session, holds.LETTER_KIND, letter.id)
     exhibits = frozenset(exhibit.number for exhibit in evidence.load_exhibits(session, campaign.id))
-    changes = campaign.annex_changes
+    changes, addressee = campaign.annex_changes, get_letter_addressee(session, letter)
     return ReadinessInput(
         document=document,
         brief=None if is_follow_up else brief,
@@ -82,9 +83,7 @@ def _build_input(
         origins=letter.origins,
         clauses={clause.id: clause for clause in load_current_clauses(session)} if letter.origins else {},
         exhibits=exhibits,
-        country=detect_country(
-            campaign.addressee.get("address") or (brief.addressee.address if brief else {})
-        ),
+        country=detect_country(addressee.get("address") or (brief.addressee.address if brief else {})),
         today=actor.at.date(),
         due=due,
         cleared=frozenset(text for text, hold in by_text.items() if hold.is_clear),
@@ -94,7 +93,7 @@ def _build_input(
         cites_list=campaign.collects_works and campaign.letter_options.cites_list,
         annexed_translations=len(document.languages) - 1 if letter.brief.get("translation") else 0,
         has_recipient=not campaign.is_statement,
-        address_lines=(*list_address_lines(campaign.addressee), *list_all_copies(campaign.addressee)),
+        address_lines=(*list_address_lines(addressee), *list_all_copies(addressee)),
         exhibits_first=campaign.exhibits_first,
         earlier_annexes=tuple(
             campaign.assign_annexes(bool(exhibits), changes[n:]) for n in range(len(changes))

@@ -15,7 +15,6 @@ from wtforms import FileField, HiddenField, SelectField
 from wtforms.validators import Length, Regexp
 
 from portal import db
-from portal.campaigns import service as campaigns
 from portal.campaigns.participation import list_participants
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, NotFound, ValidationError
@@ -37,6 +36,7 @@ from portal.drafting.docx.writer import MIMETYPE, DocxMetadata
 from portal.drafting.finished_pdf import require_typed_text
 from portal.drafting.forms.imports import get_upload_store
 from portal.drafting.forms.recipient import format_boxes
+from portal.drafting.readdressing import get_letter_addressee
 from portal.drafting.service import LetterView, RevisionView
 from portal.drafting.views.base import bp, is_letter_numbered
 from portal.drafting.views.passage import AudienceForm, get_letter_rules
@@ -100,13 +100,13 @@ def send_word_file(
     sender: Mapping[str, str] | None = None,
     for_comments: bool = True,
 ) -> ResponseReturnValue:
-    """Send a revision or an unpublished text, to *addressee* or the current one. The caller checks access."""
+    """Send a revision or an unpublished text, to *addressee* or its own. The caller checks access."""
     if isinstance(text, RevisionView):
         document, metadata = text.document, DocxMetadata(letter.number, text.number, text.published_at)
     else:
         document, metadata = text, DocxMetadata(letter.number, 0, current_actor().at)
     require_typed_text(document)
-    stored = addressee or db.fetch(campaigns.load_campaign, letter.campaign_id).addressee
+    stored = addressee or db.fetch(get_letter_addressee, letter)
     if for_comments:
         boxes = format_boxes(stored, document.languages)
         metadata = replace(metadata, download_id=new_id(), recipient=urlencode(boxes))

@@ -26,7 +26,7 @@ from portal.drafting.discussion.proposal_queries import count_open_by_passage
 from portal.drafting.forms.addressed_letter import RelatedLetterForm
 from portal.drafting.forms.letters import NewLetterForm
 from portal.drafting.imports import service as imports
-from portal.drafting.readdressing import take_recipient
+from portal.drafting.readdressing import get_letter_addressee, take_recipient
 from portal.drafting.service import RevisionView, order_languages
 from portal.drafting.views.base import bp, is_letter_numbered
 from portal.drafting.views.hooks import issue_hook, signed_revision_hook
@@ -98,7 +98,7 @@ def revision(revision_id: str) -> ResponseReturnValue:
         "drafting/revision.html",
         revision=view,
         letter=letter_view,
-        addressee=db.read(campaigns.get_campaign, actor, letter_view.campaign_id).addressee,
+        addressee=db.fetch(get_letter_addressee, letter_view),
         codes=order_languages(view.document.languages, current_language()),
         open_counts=db.read(count_open_by_passage, actor, revision_id=revision_id),
         numbered=is_letter_numbered(view.letter_id),

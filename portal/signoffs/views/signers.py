@@ -191,7 +191,12 @@ def send_link(letter_id: str, member_id: str) -> ResponseReturnValue:
 
 def describe_case(stage: Stage, language: str) -> str:
     """Return the subject and the recipient, which tells copies of a letter apart."""
-    names = db.fetch(load_campaign, stage.campaign_id).addressee["names"]
+    addressee = (
+        stage.round.frame["addressee"]
+        if stage.round
+        else db.fetch(load_campaign, stage.campaign_id).addressee
+    )
+    names = addressee["names"]
     return " · ".join(get_localized_text(texts, language) for texts in (stage.subject, names) if texts)
 
 

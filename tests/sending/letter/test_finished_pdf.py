@@ -294,7 +294,7 @@ def test_copy_keeps_the_pdf_only_for_the_same_recipient(office_site, office, fil
     same = db.run(copy_letter, office.staff, addressee={"names": {}}, letter_id=office.letter.id)
     assert load_draft(office, same.id) == document
     addressee = {"names": {"en": "Port Office"}}
-    copy = db.run(copy_letter, office.staff, addressee=addressee, letter_id=office.letter.id, readdress=True)
+    copy = db.run(copy_letter, office.staff, addressee=addressee, letter_id=office.letter.id)
     assert (copy.pdf_file, copy.title) == (None, document.subject)
     assert "has_removed_lines" not in copy.brief
     editor = office_site.get(office.staff, f"/drafts/{copy.id}/edit")

@@ -1,7 +1,9 @@
 """What a later letter takes from earlier ones, and how drafts are titled, resumed and discarded."""
 
+import io
 from dataclasses import replace
 from datetime import timedelta
+from zipfile import ZipFile
 
 import pytest
 import sqlalchemy as sa
@@ -12,7 +14,7 @@ from portal.campaigns.letter_options import LetterOptions
 from portal.document.plain_text import parse_document
 from portal.drafting import service as drafting
 from portal.drafting.imports.reader import import_text
-from portal.drafting.imports.service import REMOVED_LINES_MESSAGE, create_imported_letter
+from portal.drafting.imports.service import REMOVED_LINES_MESSAGE, copy_letter, create_imported_letter
 from portal.drafting.working_copy import get_working_copy
 from portal.members.people.signers import get_company_signers
 from portal.members.privacy import erase_person
@@ -27,6 +29,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.models import Visibility
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.closing import cancel_round
+from tests.support.app import client_of
 from tests.support.drafting.letters import FINISHED
 from tests.support.scenarios.office import JANE, LETTER, YAMADA
 from tests.support.sending.link_visitor import LinkVisitor
@@ -110,6 +113,37 @@ def test_address_typed_for_a_copy_is_the_block_of_one_language(
     letter, _ = copy_text(office_site, office, texts, addressee="\n".join(lines))
     addressee = db.fetch(campaigns.load_campaign, letter.campaign_id).addressee
     assert addressee["blocks"] == {expected: {"lines": lines, "cc": []}}
+
+
+def test_issued_letter_keeps_its_recipient_when_the_case_has_another(app_and_letter):
+    app, issued = app_and_letter
+    staff, campaign_id = issued.scenario.staff, issued.scenario.campaign_id
+    letter_id = issued.start_related_letter("Orvane Ltd")
+    issued.issue_with(0, 2)
+    revision_id = issued.scenario.round.revision_id
+    issued.start_related_letter("Vantix Ltd")
+
+    client = client_of(app, staff)
+    assert "Fees · Orvane Ltd · " in client.get(NEW).text
+    assert "To: Orvane Ltd" in client.get(f"/revisions/{revision_id}").text
+    word = ZipFile(io.BytesIO(client.get(f"/revisions/{revision_id}.docx").data))
+    assert b"Vantix" not in word.read("word/document.xml")
+
+    new = db.run(
+        copy_with_settings, staff, letter_id=letter_id, addressee={"names": {}}, collects_works=False
+    )
+    assert db.fetch(campaigns.load_campaign, new.campaign_id).addressee["names"] == {"en": "Orvane Ltd"}
+    related = db.run(copy_letter, staff, campaign_id=campaign_id, letter_id=letter_id)
+    texts = [db.read(get_working_copy, staff, letter_id=one.id)["en"].text for one in (new, related)]
+    assert ["Dear Orvane Ltd," in text for text in texts] == [True, False]
+
+
+def test_copy_omits_a_company_that_only_another_letter_of_the_case_asked(office):
+    office.send(f"Acme, Jane Smith, {JANE}")
+    imported, scope = import_text(LETTER, markdown=True), {"campaign_id": office.letter.campaign_id}
+    second = replace(office, letter=db.run(create_imported_letter, office.staff, imported=imported, **scope))
+    second.send(f"Acme, Jane Smith, {JANE}\nDelta Ltd, Bob Ray, {BOB}")
+    assert (list_emails(copy(office)), list_emails(copy(second))) == ({JANE}, {JANE, BOB})
 
 
 def test_copy_leaves_out_the_own_reference_and_says_so(office_site, office):

@@ -12,6 +12,9 @@ from portal.audit import log
 from portal.core.actor import Actor
 from portal.correspondence.escalation.service import start_follow_up_letter
 from portal.drafting.follow_ups import create_follow_up_letter
+from portal.drafting.imports.reader import import_text
+from portal.drafting.imports.service import create_imported_letter
+from portal.drafting.readdressing import take_recipient
 from portal.drafting.service import load_revision
 from portal.letters import service as letters
 from portal.letters import supplements
@@ -156,6 +159,19 @@ class IssuedLetterFixture:
         change_recipient(scenario.staff, scenario.campaign_id, names={"en": recipient})
         scenario.publish()
         return self.issue_with(*members)
+
+    def start_related_letter(self, name: str) -> str:
+        """Turn to a new letter in the case, addressed to the organization *name*."""
+        scenario = self.scenario
+        addressee = {"names": {"en": name}, "cc": []}
+        db.run(take_recipient, scenario.staff, scenario.campaign_id, addressee)
+        imported = import_text(f"# Fees\n\nDear {name},\n\nPlease act.\n\nYours faithfully,", markdown=True)
+        letter = db.run(
+            create_imported_letter, scenario.staff, campaign_id=scenario.campaign_id, imported=imported
+        )
+        scenario.letter_id = letter.id
+        scenario.publish()
+        return letter.id
 
     def member(self, number: int) -> Actor:
         """Return the signer of the member at index *number*."""
