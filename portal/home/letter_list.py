@@ -44,6 +44,12 @@ class LetterRow:
         return letter.title if letter and letter.number > 1 and not letter.supplements else campaign.title
 
     @property
+    def recipient(self) -> Mapping[str, str]:
+        """The recipient's names. A draft that was discarded since the issue may have changed the case's."""
+        editions = self.status.issue.editions if self.status.issue else ()
+        return (editions[0].projection["addressee"] if editions else self.status.campaign.addressee)["names"]
+
+    @property
     def is_finished(self) -> bool:
         """Whether the letter was discarded, or was issued and needs nothing more."""
         stage = self.status.stage

@@ -12,6 +12,7 @@ from portal.campaigns import service as campaigns
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.letter.address_blocks import list_all_further_recipients
 from portal.core.normalization import SearchTerms
 from portal.core.permissions import Permission
 from portal.drafting import search as drafting_search
@@ -179,8 +180,10 @@ def _search_letters(
     texts: dict[str, str] = {}
     for letter in drafting_search.list_letter_titles(session, actor):
         issue = issues.get(letter.id)
+        addressee = letter.addressee or {"names": {}}
+        recipients = (*addressee["names"].values(), *list_all_further_recipients(addressee))
         text = normalization.build_search_text_cached(
-            (*letter.title.values(), issue.reference if issue else "")
+            (*letter.title.values(), issue.reference if issue else "", *recipients)
         )
         if normalization.matches_search(text, terms):
             hits[letter.id], texts[letter.id] = LetterHit(letter, issue), text

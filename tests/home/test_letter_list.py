@@ -167,3 +167,10 @@ def test_issued_letter_has_the_same_tasks_when_loaded_with_others(app_and_letter
         alone.total,
         replace(alone.status.issue, editions=alone.status.issue.editions[:1]),
     )
+
+
+def test_row_of_an_issued_letter_ignores_the_recipient_of_a_discarded_one(app_and_letter):
+    app, issued = app_and_letter
+    db.run(abandon_letter, issued.scenario.staff, letter_id=issued.start_related_letter("Vantix Ltd"))
+    [row] = list_rows(client_for(app, issued.scenario.staff.person_id))
+    assert issued.letter.editions[0].projection["addressee"]["names"]["en"] in row

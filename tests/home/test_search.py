@@ -485,3 +485,14 @@ def test_search_query_count_is_independent_of_hit_count(app, web_data):
     baseline = count_statements()
     add_members(2, 10)
     assert count_statements() == baseline
+
+
+@pytest.mark.variation
+def test_issued_letter_is_found_by_its_own_recipient(app_and_letter):
+    app, issued = app_and_letter
+    issued.start_related_letter("Orvane Ltd")
+    related = issued.issue_with(0, 2)
+    issued.start_related_letter("Vantix Ltd")
+    found = client_for(app, issued.scenario.staff.person_id).get("/search?q=orvane").text
+    assert (f"/issues/{related.id}" in found, f"/issues/{issued.letter.id}" in found) == (True, False)
+    assert "Orvane Ltd" in text_of(page(found))
