@@ -18,7 +18,7 @@ from portal.signoffs.rounds.queries import list_reopenings
 
 _CERTIFICATE_LABELS: Final[Mapping[str, LazyMessage]] = {
     "created": msg("Campaign created"),
-    "revision": msg("Revision %(n)s published"),
+    "revision": msg("Revision %(n)s shared with members"),
     "open": msg("Vote %(n)s opened"),
     "carried": msg("Vote %(n)s passed"),
     "lapsed": msg("Vote %(n)s failed (not enough approvals)"),
@@ -56,24 +56,31 @@ def list_campaign_events(
     asked: Iterable[Participant],
     rounds: Iterable[RoundView],
     labels: Mapping[str, LazyMessage] = _CERTIFICATE_LABELS,
+    *,
+    only: drafting.LetterView | None = None,
 ) -> list[CampaignEvent]:
     """Return the campaign's creation, invitations, revisions, votes and countersignatures, oldest first.
 
-    *asked* holds the invited members.
+    *asked* holds the invited members. With *only*, the campaign's other letters are left out. The creation
+    and the invitations count as the first letter's.
     """
-    events = [CampaignEvent(campaign.created_at, labels["created"])]
+    created_at = campaign.created_at
+    if only and only.number > 1:
+        created_at, asked = only.created_at, ()
+    events = [CampaignEvent(created_at, labels["created"])]
     events += [
         CampaignEvent(at, msg_plural("%(n)s member invited", "%(n)s members invited", count))
         for at, count in Counter(participant.invited_at for participant in asked).items()
     ]
-    for letter in drafting.list_letters(session, actor, campaign_id=campaign.id):
+    for letter in [only] if only else drafting.list_letters(session, actor, campaign_id=campaign.id):
         events += [
             CampaignEvent(revision.published_at, msg(labels["revision"].msgid, n=revision.number))
             for revision in letter.revisions
         ]
     # A round that is sent again ends at the instant that the next one opens.
     for round_ in sorted(rounds, key=lambda view: (view.opened_at, view.number)):
-        events += _iter_round_events(session, round_, labels)
+        if only is None or round_.letter_id == only.id:
+            events += _iter_round_events(session, round_, labels)
     return sorted(events, key=lambda event: event.at)
 
 

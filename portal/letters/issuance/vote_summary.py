@@ -28,6 +28,7 @@ from portal.core.letter.vote_summary import (
     VoteSummary,
     WorkCount,
 )
+from portal.drafting.service import load_letter
 from portal.identity.people.service import get_people
 from portal.letters import timeline
 from portal.letters.record.schema import ScheduledWork
@@ -88,7 +89,7 @@ def build_vote_summary(
         }
         | (_summarize_deferred(session, round_.id, wordings) if round_.collects_late_signatures else {}),
         "territories": _summarize_territories(session, frozen) if has_schedule(frozen.frame) else None,
-        **_summarize_history(session, actor, frozen.campaign_id, languages),
+        **_summarize_history(session, actor, frozen, languages),
         **_summarize_procedure(session, frozen),
         **_summarize_dropped(session, frozen, wordings),
         **_summarize_extensions(session, frozen.round_id),
@@ -206,21 +207,20 @@ def _summarize_territories(session: Session, frozen: IssuanceSnapshot) -> Territ
 
 
 def _summarize_history(
-    session: Session, actor: Actor, campaign_id: str, languages: Sequence[str]
+    session: Session, actor: Actor, frozen: IssuanceSnapshot, languages: Sequence[str]
 ) -> VoteSummary:
-    """Return the campaign's ``stages`` and ``timeline``, with their labels by language in ``words``.
+    """Return the campaign's ``stages`` and the letter's ``timeline``, with labels by language in ``words``.
 
     ``at`` is null for a stage that has not been reached.
     """
-    campaign = campaigns.get_campaign(session, actor, campaign_id)
+    campaign = campaigns.get_campaign(session, actor, frozen.campaign_id)
     stage_starts = {
         stage: _format_utc(at)
         for stage, at in timeline.get_stage_start_times(session, actor, campaign).items()
     }
-    rounds = signoffs.list_campaign_rounds(session, actor, campaign_id=campaign_id)
-    events = timeline.list_campaign_events(
-        session, actor, campaign, list_participants(session, campaign_id), rounds
-    )
+    rounds = signoffs.list_campaign_rounds(session, actor, campaign_id=campaign.id)
+    asked, letter = list_participants(session, campaign.id), load_letter(session, frozen.letter_id)
+    events = timeline.list_campaign_events(session, actor, campaign, asked, rounds, only=letter)
     return {
         "stages": [
             {

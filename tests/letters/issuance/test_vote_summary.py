@@ -135,3 +135,17 @@ def test_certificate_lists_the_answer_and_signer_of_every_member_on_the_roll(
     events = ("Lettercreated", "Sentforsignature(round1)", "Signingclosed(Vote1passed)")
     assert all(event in text for event in events)
     assert all(event in japanese for event in ("書簡を作成", "署名を依頼", "署名受付を終了（第1回"))
+
+
+@pytest.mark.variation
+def test_timeline_has_only_the_letters_own_events(app_and_letter):
+    _, issued = app_and_letter
+    issued.start_related_letter("Orvane Ltd")
+    record = issued.run(letters.get_full_record, issue_id=issued.issue_with(0, 2).id)
+    assert sorted(event["words"]["en"] for event in record["counted"]["timeline"]) == [
+        "Campaign created",
+        "Countersigned by 1 officer",
+        "Revision 1 shared with members",
+        "Vote 1 opened",
+        "Vote 1 passed",
+    ]

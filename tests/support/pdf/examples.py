@@ -95,7 +95,7 @@ CLOSING_JA = (
 )
 _EVENTS = (
     "Campaign created",
-    "Revision %(n)s published",
+    "Revision %(n)s shared with members",
     "Vote %(n)s opened",
     "Vote %(n)s passed",
     "Signing reopened",
