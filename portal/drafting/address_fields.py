@@ -13,6 +13,7 @@ from portal.core.i18n.messages import get_localized_text
 from portal.core.i18n.salutations import PERSON_HONORIFIC, add_honorific, strip_honorific
 from portal.core.letter.address_blocks import PERSONAL_OFFICE, split_recipients
 from portal.core.letter.addressee import AddressBlock, Addressee
+from portal.core.letter.recipient_lines import get_name_line
 from portal.drafting.imports.conventions import ADDRESSED, ATTENTION, CONTACT, JOB_TITLE, ORGANIZATION
 
 PUBLIC_BODY: Final = re.compile(
@@ -46,9 +47,9 @@ def derive_addressee(blocks: Mapping[str, AddressBlock], earlier: Addressee | No
     for language, block in blocks.items():
         if (key := get_field_language(language)) in names or not block["lines"]:
             continue
-        first, *others = split_recipients(block["lines"])
+        first, *others = recipients = split_recipients(block["lines"])
         known = get_localized_text(earlier["names"], key)
-        details, name, address[key] = _split_at_name(first, known, is_alone=not others)
+        details, name, address[key] = _split_at_name(first, known, find_names(recipients)[0])
         names[key] = known if strip_honorific(name) == known else name
         is_office = len(details) == 1 and earlier.get("office") and not earlier.get("person")
         for field, line in zip((office,) if is_office else (person, office), details, strict=False):
@@ -65,6 +66,15 @@ def derive_addressee(blocks: Mapping[str, AddressBlock], earlier: Addressee | No
     }
 
 
+def find_names(recipients: Sequence[Sequence[str]]) -> list[str]:
+    """Return the line that names each recipient: its organization, unless another has the same one."""
+    found = [_split_at_name(lines, "", lines[_find_organization(lines)])[1] for lines in recipients]
+    return [
+        name if found.count(name) == 1 else get_name_line(lines)
+        for name, lines in zip(found, recipients, strict=True)
+    ]
+
+
 def get_field_language(language: str) -> str:
     """Return the key of the fields that a block in *language* fills."""
     return "ja" if language == "ja" else "en"
@@ -75,11 +85,11 @@ def has_honorific(line: str) -> bool:
     return add_honorific(line, "ja", PERSON_HONORIFIC) == line
 
 
-def _split_at_name(lines: Sequence[str], known: str, *, is_alone: bool) -> tuple[list[str], str, list[str]]:
+def _split_at_name(lines: Sequence[str], known: str, guess: str) -> tuple[list[str], str, list[str]]:
     """Return a recipient's person and office, as far as it has them, its name and its postal address.
 
-    Pages and emails show only the name, so it should be the organization's. One of several recipients is
-    named by its first line instead, as the others are. Japanese runs in reverse, from the honorific upwards.
+    Pages and emails show only the name, so it should be the organization's. It is the *known* one, or else
+    the *guess*. Japanese runs in reverse, from the honorific upwards.
     """
     end = next((number for number, line in enumerate(lines, 1) if has_honorific(line)), 0)
     head = list(reversed(lines[:end])) if end else list(lines)
@@ -88,7 +98,7 @@ def _split_at_name(lines: Sequence[str], known: str, *, is_alone: bool) -> tuple
     if end:
         index = index or _find_japanese_organization(head)
         return head[:index], head[index], [*reversed(head[index + 1 :]), *lines[end:]]
-    index = index or (_find_organization(head) if is_alone else 0)
+    index = index or head.index(guess)
     return head[:index], head[index], head[index + 1 :]
 
 

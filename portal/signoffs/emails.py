@@ -6,10 +6,10 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
-from portal.core.letter.address_blocks import list_further_recipients
+from portal.core.letter.address_blocks import get_block, split_recipients
 from portal.core.letter.addressee import Addressee
-from portal.core.letter.recipient_lines import get_name_line, list_recipient_names
 from portal.core.permissions import Role
+from portal.drafting.address_fields import find_names
 from portal.identity.people.email_addresses import address_key
 from portal.identity.people.service import get_people_by_email
 from portal.members.company_emails import CompanyEmail, email_company
@@ -223,10 +223,10 @@ def list_addressees(round_: RoundView) -> list[dict[str, str] | str]:
 def list_recipients(addressee: Addressee) -> list[dict[str, str] | str]:
     """Return the addressee's names by language, followed by each further recipient."""
     others: dict[int, dict[str, str]] = {}
-    for code in addressee.get("blocks", ()):
-        for number, lines in enumerate(list_further_recipients(addressee, code)):
-            others.setdefault(number, {})[code] = get_name_line(lines)
-    names = others.values() if addressee.get("blocks") else list_recipient_names(addressee)
+    for code in addressee.get("blocks") or ["en"]:
+        for number, name in enumerate(find_names(split_recipients(get_block(addressee, code)["lines"]))[1:]):
+            others.setdefault(number, {})[code] = name
+    names = [texts if addressee.get("blocks") else texts["en"] for texts in others.values()]
     return [dict(addressee["names"]), *names]
 
 

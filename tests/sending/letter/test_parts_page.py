@@ -165,7 +165,7 @@ def test_imported_images_are_stored_with_the_draft(app, office):
     [
         ("Canal Authority\n7 Lock Street\n\nRiver Board\n2 Weir Road", "Canal Authority", ["7 Lock Street"], ["River Board, 2 Weir Road"]),
         ("Ms Ann Reed\nCommittee Chair\n7 Board Street", "Ms Ann Reed", ["Committee Chair", "7 Board Street"], []),
-        ("Ms Ann Reed\nCanal Board\n\nMr Tom Weir\nRiver Board", "Ms Ann Reed", ["Canal Board"], ["Mr Tom Weir, River Board"]),
+        ("Ms Ann Reed\nCanal Board\n\nMr Tom Weir\nRiver Board", "Canal Board", [], ["Mr Tom Weir, River Board"]),
         ("The Hon Ann Reed MP\nMinister for Canals\nParliament House\nCANBERRA ACT 2600", "The Hon Ann Reed MP", ["Minister for Canals", "Parliament House", "CANBERRA ACT 2600"], []),
         ("Mr Tom Weir\nChief Executive Officer\nCanal Post\nGPO Box 1777", "Canal Post", ["GPO Box 1777"], []),
         ("Mr Tom Weir\nDirector\nCanal House\n7 Lock Street", "Mr Tom Weir", ["Director", "Canal House", "7 Lock Street"], []),

@@ -5,8 +5,11 @@ import pytest
 from portal import db
 from portal.campaigns.recipients import normalize_addressee, parse_recipients
 from portal.drafting import service as drafting
+from portal.drafting.address_edits import parse_block
+from portal.drafting.address_fields import derive_addressee
 from portal.drafting.imports.addressees import detect_addressee
 from portal.drafting.imports.reader import import_text
+from portal.signoffs.emails import list_recipients
 from tests.support.queued_mail import read_mail
 from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sending.staff_pages import LetterAuthor, open_review
@@ -28,6 +31,23 @@ LINES = ["Hon Tom Weir", "2 Weir Road, Eastwick"]
 def test_import_keeps_the_lines_of_each_recipient(head, lines):
     addressee = detect_addressee(import_text(f"{head}\n\n{TEXT}"))
     assert (addressee["recipients"], addressee["recipient_lines"]) == ([", ".join(lines)], [lines])
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("company", "names"),
+    [
+        ("Minato Europe Ltd", ["Minato Digital Inc.", "Minato Europe Ltd"]),
+        ("Minato Digital Inc.", ["Ms Rei Ono", "Mr Tom Reed"]),
+    ],
+)
+def test_each_recipient_is_named_by_its_organization_unless_they_share_it(company, names):
+    text = (
+        f"Ms Rei Ono/CEO/Minato Digital Inc./Yokohama, Japan//Mr Tom Reed/General Counsel/{company}/Dublin 4"
+    )
+    addressee = derive_addressee({"en": parse_block(text.replace("/", "\n"), None)})
+    assert list_recipients(addressee) == [{"en": name} for name in names]
+    assert list_recipients({**addressee, "blocks": {}}) == [{"en": names[0]}, names[1]]
 
 
 def test_addresses_that_share_a_line_are_not_doubted():
