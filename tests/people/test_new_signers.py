@@ -221,8 +221,9 @@ def test_unticked_case_stays_and_raises_no_question(company, way, box):
     assert (company.get_holder(), company.is_asked_about()) == (KANA.email, False)
 
 
-def test_one_letter_signer_takes_over_nothing(company):
-    company.review(appoint=[])
+@pytest.mark.parametrize(("way", "box"), [("review", "appoint"), ("change_signer", "future_letters")])
+def test_one_letter_signer_takes_over_nothing(company, way, box):
+    getattr(company, way)(**{box: []})
     assert (company.get_holder(), company.is_asked_about()) == (KANA.email, False)
 
 

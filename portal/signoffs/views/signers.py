@@ -96,7 +96,8 @@ def request_signer(
     if (uses or correction) and form.checked.data != form.email.data:
         form.checked.data = form.email.data
     elif is_valid:
-        chosen = [*(others[key] for key in others if key in (form.cases.data or ())), signer]
+        offered = others if form.future_letters.data or usual is None else {}  # A stand-in gets one case.
+        chosen = [*(offered[key] for key in offered if key in (form.cases.data or ())), signer]
         changes_seat = seat and form.future_letters.data
         with form.catch_errors(PortalError, inline=False):
             new_request = db.run(
@@ -112,7 +113,7 @@ def request_signer(
                 keep_copied=form.keep_copied.data,
                 future_letters=form.future_letters.data,
                 account_choice=form.get_account_choice(),
-                kept_ids=others.keys() - set(form.cases.data or ()),
+                kept_ids=offered.keys() - set(form.cases.data or ()),
             )
             for message in uses:
                 flash_message(message)

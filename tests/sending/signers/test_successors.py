@@ -50,7 +50,7 @@ def test_change_signer_covers_the_ticked_cases_of_the_same_address(app, office, 
     ticked = lxml.html.fromstring(page).xpath("//input[@name='cases'][@checked]/@value")
     assert ticked == [office.letter.campaign_id]
     cases = [*ticked, letters[1].campaign_id] if is_ticked else []
-    site.post(office.staff, path, name="Bob Ray", email=BOB, cases=cases)
+    site.post(office.staff, path, name="Bob Ray", email=BOB, cases=cases, future_letters="y")
     sent = [db.read(requests.list_letter_requests, office.staff, letter_id=view.id) for view in letters]
     assert [signers[acme].email for signers in sent] == [BOB if is_ticked else JANE, EVE, BOB]
     assert ("Harbour fees" in jane.open(jane.link).text) is not is_ticked
