@@ -54,6 +54,11 @@ class EarlierList:
         """Whether the list may be preselected: it is shown whole, and was signed for without a limit."""
         return bool(self.short_list) and self.was_chosen and self.limit is WorkListing.public
 
+    @property
+    def is_public(self) -> bool:
+        """Whether the list `is_suggested` and restricts no work, so that a hand-over passes it by default."""
+        return self.is_suggested and not any(work.consent for work in self.short_list.values())
+
     def load_works(self, session: Session) -> list[WorkRow]:
         """Return the works. ``limit`` applies to those without a consent."""
         return reuse.load_reusable_works(session, self.submission, self.limit)

@@ -6,6 +6,7 @@ from typing import Final
 from flask import redirect, render_template, request, url_for
 from flask import session as cookie
 from flask.typing import ResponseReturnValue
+from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns.sharing import is_withheld
@@ -18,12 +19,14 @@ from portal.identity.people.credentials import is_covered_by_sso
 from portal.members.member_merge import get_company_id
 from portal.members.people.signers import find_company_signer
 from portal.signoffs.answers import participation
+from portal.signoffs.answers.confirmation import find_list_to_offer
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.forms.links import ColleagueForm
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.copies import list_successors
 from portal.signoffs.requests.links import needs_second_factor
 from portal.signoffs.requests.stage import Stage
+from portal.signoffs.signed_works.earlier_lists import EarlierList, copy_earlier_list, find_earlier_list
 from portal.signoffs.views.base import bp
 from portal.signoffs.views.unsent_titles import has_unsent_titles, pass_on_titles
 from portal.web.access import get_endpoint_access, public, route
@@ -31,6 +34,7 @@ from portal.web.context import current_actor, get_signed_in_user
 from portal.web.form_recovery import capture_form
 from portal.web.responses import flash_and_redirect, handle_portal_error, wants_json
 from portal.web.unsent_forms import read_entries, write_entries
+from portal.works.submissions.latest import get_latest_submission
 
 _HAND_OVER_KEY: Final = "hand_over"
 
@@ -76,6 +80,18 @@ def _find_page_with_titles(actor: Actor, stage: Stage) -> SigningPage | None:
     return page if has_unsent_titles(actor, page) else None
 
 
+def _find_list_to_pass(session: Session, actor: Actor, stage: Stage) -> EarlierList | None:
+    """Return the earlier list that the signer could reuse here, which their successor may not read."""
+    campaign_id, member_id = stage.campaign_id, actor.member_id or ""
+    if not stage.collects_works or get_latest_submission(session, campaign_id, member_id):
+        return None
+    if stage.round:
+        earlier = find_list_to_offer(session, actor, stage.round, member_id)
+    else:
+        earlier = find_earlier_list(session, actor, campaign_id=campaign_id, member_id=member_id)
+    return earlier if earlier and not earlier.replaces else None
+
+
 def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bool) -> ResponseReturnValue:
     actor, form = current_actor(), ColleagueForm()
     stage = db.read(participation.get_own_stage, actor, round_id=round_id, letter_id=letter_id)
@@ -99,7 +115,12 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
             future_letters=form.future_letters.data,
         )
         with form.catch_errors(PortalError, inline=False):
-            if unsent:  # First, because handing over ends the right to change the list.
+            # The works go first, because handing over ends the right to change the list.
+            if list_id := request.form.get("earlier_list"):
+                db.run(
+                    copy_earlier_list, actor, letter_id=stage.letter_id, submission_id=list_id, submit=False
+                )
+            if unsent:
                 pass_on_titles(actor, unsent)
             new_request = db.run(
                 requests.request_works if for_works else hand_over,
@@ -141,6 +162,7 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
         for_works=for_works,
         usual=usual,
         has_titles=unsent is not None,
+        earlier=None if for_works else db.read(_find_list_to_pass, actor, stage),
         has_people=bool(people),
         needs_account=db.fetch(needs_second_factor, stage)
         or db.fetch(is_covered_by_sso, member_id=member_id, email=get_signed_in_user().email),

@@ -27,6 +27,12 @@ def get_latest_submission(session: Session, campaign_id: str, member_id: str) ->
     return None if row is None else to_submission_view(row, row.state or ListState.submitted)
 
 
+def list_members_with_other_lists(session: Session, campaign_id: str) -> frozenset[str]:
+    """Return the ids of the members that have submitted works in another campaign."""
+    query = sa.select(Submission.member_id).where(Submission.campaign_id != campaign_id, Submission.count > 0)
+    return frozenset(session.scalars(query.distinct()))
+
+
 def select_latest_submission(campaign_id: str, member_id: sa.ColumnElement[str]) -> sa.Select[int, datetime]:
     """Select the size and time of the latest submission by the member in column *member_id*, as a subquery.
 

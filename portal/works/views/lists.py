@@ -32,7 +32,11 @@ from portal.works.lists.signed import SignedListError, explain_list_lock
 from portal.works.published_lists.service import get_current_check
 from portal.works.remarks import Remark
 from portal.works.submissions.changes import get_list_changes
-from portal.works.submissions.latest import get_latest_submissions, mark_reopened
+from portal.works.submissions.latest import (
+    get_latest_submissions,
+    list_members_with_other_lists,
+    mark_reopened,
+)
 from portal.works.submissions.removal import map_shortenings
 from portal.works.submissions.review import list_own_remarks
 from portal.works.submissions.service import preview_submission_digests, submit_list
@@ -128,6 +132,7 @@ def _render_staff_overview(actor: Actor, campaign_id: str) -> ResponseReturnValu
         campaign_id,
         lists=table_page.rows,
         joined=len(joined),
+        with_other_lists=db.fetch(list_members_with_other_lists, campaign_id),
         table=table.with_page(table_page),
         claims=db.fetch(count_open_claims, campaign_id),
     )

@@ -173,6 +173,52 @@ def test_new_signer_cannot_read_earlier_list_until_staff_offer_it(site):
     assert list_signed_works(site) == {"Moon": "public", "Secret Sequel": "withheld"}
 
 
+def open_hand_over(site, rows, **typed):
+    db.run(reopen_list, site.member(0), **scope(site))
+    site.earlier = submit_works(site, 0, rows)
+    site.scenario.submissions = {site.earlier.member_id: site.earlier}
+    site.scenario.sign(0, consents=CONSENTS | {"listing": "public"})
+    start_next_case(site)
+    page = open_link(site).press("Ask someone else to sign", **typed)
+    return page.enter_code(page.html.xpath("normalize-space(//form[.//*[@name='email_code']]//button)"))
+
+
+def test_hand_over_passes_on_a_public_list_with_the_request(site):
+    page = open_hand_over(site, ROWS[:1]).press("Send request", name="Zoe Park", email="zoe")
+    assert page.status == 422
+    page.press("Send request", email=OTHER)
+    page = reach_choice(site, OTHER)
+    assert ("Moon" in page.text, get_answer(site)) == (True, None)
+    page.press("Sign with these details")
+    assert list_signed_works(site) == {"Moon": "public"}
+
+
+@pytest.mark.parametrize("is_ticked", [False, pytest.param(True, marks=pytest.mark.variation)])
+def test_hand_over_passes_on_a_restricted_list_only_on_request(site, is_ticked):
+    page = open_hand_over(site, ROWS)
+    choice = {"earlier_list": site.earlier.id} if is_ticked else {}
+    page.press("Send request", name="Zoe Park", email=OTHER, **choice)
+    if is_ticked:
+        reach_choice(site, OTHER).press("Sign with these details")
+        assert list_signed_works(site) == {"Moon": "public", "Secret Sequel": "withheld"}
+    else:
+        assert_list_is_hidden(site, OTHER)
+
+
+@pytest.mark.variation
+def test_hand_over_adds_typed_titles_to_the_passed_list(site):
+    open_hand_over(site, ROWS[:1], works_titles="Sun").press("Send request", name="Zoe Park", email=OTHER)
+    reach_choice(site, OTHER).press("Submit this list").press("Approve and sign")
+    assert list_signed_works(site) == {"Moon": "public", "Sun": "public"}
+
+
+@pytest.mark.variation
+def test_works_page_shows_staff_who_has_an_earlier_list(site):
+    start_next_case(site, OTHER)
+    page = site.get(site.scenario.staff, f"/campaigns/{site.scenario.campaign_id}/works")
+    assert page.count("Has a list from another letter") == 1
+
+
 @pytest.mark.parametrize(
     "role",
     [
