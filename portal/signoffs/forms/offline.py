@@ -31,7 +31,8 @@ from portal.web.jinja.filters import get_user_timezone
 
 def _require_choice(form: OfflineAnswerForm, field: Field) -> None:
     """Require an approval's naming, and the listing of typed titles. The use case checks that of a list."""
-    is_needed = field is form.naming or (form.works_titles.data or "").strip()
+    lists_titles = form.naming.data != "unnamed" and (form.works_titles.data or "").strip()
+    is_needed = field is form.naming or lists_titles
     if form.approves and is_needed and not field.data:
         raise ValidationError(_l("Select what the company agreed to."))
 

@@ -100,8 +100,8 @@ def record_offline_answer(
     `Conflict` if the member has answered directly or another offline answer is pending, and `ValidationError`
     if the decision, source or evidence is incomplete.
 
-    An approval that covers a works list needs a listing. Otherwise, an omitted listing is no choice at
-    Standard assurance, and "withheld" at Strict.
+    An approval that covers a works list needs a listing, unless the company asked not to be named: its works
+    are then withheld. Without a list, an omitted listing is no choice at Standard, and "withheld" at Strict.
     """
     require_permission(actor, Permission.answer_record)
     member_id, source, uploads, decision = entry.member_id, entry.source, entry.uploads, entry.answer.decision
@@ -139,6 +139,11 @@ def _build_content(
     """Validate and serialize an answer. One that covers a works list always has a listing choice."""
     decision = parse_decision(stated.decision)
     is_strict = get_assurance(view.frame) is Assurance.strict
+    covered = None if omits_list and not is_strict else find_signable_list(session, view, member_id)
+    has_works = bool(covered and covered.count)
+    has_listing = bool(stated.consents.get("listing")) or (
+        has_works and stated.consents.get("naming") == "unnamed"
+    )
     consents, reservation = validate_answer_content(
         session,
         view,
@@ -147,10 +152,9 @@ def _build_content(
         stated.reason,
         stated.reservation,
         member_id=member_id,
-        with_listing=is_strict or bool(stated.consents.get("listing")),
+        with_listing=is_strict or has_listing,
     )
-    covered = None if omits_list and not is_strict else find_signable_list(session, view, member_id)
-    if consents and not stated.consents.get("listing") and covered and covered.count:
+    if consents and has_works and not has_listing:
         raise ValidationError([FieldError("listing", msg("Select what the company agreed to."))])
     naming = consents.naming if consents else None
     printed = parse_printed_person(view.frame, member_id, naming, stated.printed_person)

@@ -103,6 +103,13 @@ def test_listing_must_be_chosen_if_there_is_a_list(letter, staff):
     assert "Listing of works Only the recipients" in page.press(APPROVE, listing="addressee").text
 
 
+def test_unnamed_company_needs_no_listing_and_its_works_are_withheld(letter, staff):
+    view = send(letter)
+    open_form(staff, view).press(APPROVE, pasted=EMAIL, naming="unnamed", works_titles="Sun")
+    answer = get_answer(letter, view)
+    assert (answer.works, answer.consents.listing) == (1, "withheld")
+
+
 @pytest.mark.integration
 def test_time_is_not_offered_once_the_letter_has_changed(office, staff):
     assert open_form(staff, send(office)).value("at")
