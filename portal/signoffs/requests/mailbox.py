@@ -159,8 +159,8 @@ def find_roles(
     """Return the roles that a session can take without a link, in one campaign or in all, newest first.
 
     A case is left out if the signer's links were replaced after the session started. A session that was not
-    opened with a code is limited to the companies of which the person is a user, unless they are an officer
-    who was invited at that address.
+    opened with a code is limited to the companies of which the person is a user, unless it has a second
+    factor and an invitation has proved the address: an officer's, or any company user's.
     """
     requests = _list_requests(session, user.email)
     if campaign_id is None:
@@ -182,10 +182,14 @@ def find_roles(
     if is_mailbox_session(user.factors):
         return roles
     seats = list_person_seats(session, user.person_id)
-    is_officer = user.is_strong and any(Role.officer in seat.roles for seat in seats)
-    if roles and is_officer and has_accepted_as_officer(session, user.email):
+    own_ids = {seat.member_id for seat in seats if seat.member_id}
+    is_officer = any(Role.officer in seat.roles for seat in seats)
+    if (
+        roles
+        and user.is_strong
+        and (own_ids or (is_officer and has_accepted_as_officer(session, user.email)))
+    ):
         return roles
-    own_ids = {seat.member_id for seat in seats}
     return [role for role in roles if role.member_id in own_ids]
 
 

@@ -7,14 +7,14 @@ import pytest
 from portal import db
 from portal.core.actor import Factor, FactorKind
 from portal.core.errors import Forbidden, RateLimitExceeded, ValidationError
-from portal.core.permissions import Permission
+from portal.core.permissions import Permission, Role
 from portal.identity.sessions import load_session, open_session
 from portal.members.models import Member
 from portal.members.people.appointments import clear_appointee
 from portal.signoffs.requests import grants, links, mailbox
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureRequest
-from tests.support.factories import configure
+from tests.support.factories import add_user, configure
 from tests.support.rows import insert, update
 from tests.support.scenarios.link_signer import ask, read_secrets, sign_in, visitor
 from tests.support.sessions import ensure_authenticator
@@ -198,3 +198,14 @@ def test_password_session_needs_the_link_for_a_company_without_its_seat(vote):
     factors = [Factor(FactorKind.password, visitor().at)]
     grant = db.run(open_session, visitor(), person_id=create_account().id, factors=factors)
     assert list_companies(grant) == []
+
+
+@pytest.mark.parametrize("has_second_factor", [True, False])
+def test_user_of_one_company_reaches_requests_for_others_with_a_second_factor(vote, has_second_factor):
+    send_request(vote)
+    person = create_account()
+    add_user(Role.contributor, member_id=vote.member_ids[1], person_id=person.id)
+    kinds = [FactorKind.password, FactorKind.totp] if has_second_factor else [FactorKind.password]
+    factors = [Factor(kind, visitor().at) for kind in kinds]
+    grant = db.run(open_session, visitor(), person_id=person.id, factors=factors)
+    assert list_companies(grant) == ([vote.member_ids[0]] if has_second_factor else [])
