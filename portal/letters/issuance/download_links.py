@@ -1,7 +1,7 @@
 """Download links for signers who have no account and so cannot open the issued letter's page.
 
 A link serves the file that is attached to its email, or would be if it were small enough. The token is
-created when the email is sent and is not stored. It is valid as long as the signature request is.
+created when the email is sent and is not stored. It is valid as long as the reader's personal link is.
 """
 
 from collections.abc import Mapping
@@ -48,7 +48,7 @@ def _has_lost_access(session: Session, issue_id: str, member_id: str) -> bool:
 
 def _resolve_token(session: Session, actor: Actor, token: str, installation: Installation) -> tuple[str, str]:
     issue_id, request_id = tokens.read_download_token(installation.settings.secrets, token)
-    request = links.get_request(session, actor, request_id, lock=False)
+    request = links.get_request(session, actor, links.follow_links(session, request_id), lock=False)
     issue = session.get(Issue, issue_id)  # A token outlives a letter that was lost in a recovery.
     if issue is None or is_withheld_from(session, issue_id, [request.member_id]):
         raise NotFound

@@ -184,9 +184,9 @@ def _proves_address(session: Session, actor: Actor, user: SessionView, row: Sign
     for source_id in {own_id, _get_origin(code)}:
         if source_id == SIGN_IN_PAGE:
             address = user.email
-        elif (source := db.get_row(session, SignatureRequest, source_id)) and links.is_current(
-            session, source
-        ):
+        elif (
+            source := db.get_row(session, SignatureRequest, links.follow_links(session, source_id))
+        ) and links.is_current(session, source):
             address = source.email
         else:
             return False

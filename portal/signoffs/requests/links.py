@@ -163,6 +163,14 @@ def find_unexpired_request_id(session: Session, actor: Actor, token: str) -> str
     return row.id if _has_recent_deadline(session, actor, row, get_request_stage(session, row)) else None
 
 
+def follow_links(session: Session, request_id: str) -> str:
+    """Return the id of the request that now has this one's links, which a promotion or a hand-over moves."""
+    query = sa.select(SignatureLink.request_id).join(
+        SignatureRequest, SignatureRequest.link_id == SignatureLink.id
+    )
+    return session.scalar(query.where(SignatureRequest.id == request_id)) or request_id
+
+
 def get_request(session: Session, actor: Actor, request_id: str | None, *, lock: bool) -> SignatureRequest:
     """Return a valid request. Unknown, revoked and expired ones raise the same `NotFound`."""
     return load_request(session, actor, request_id, lock=lock)[0]

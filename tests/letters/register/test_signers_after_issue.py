@@ -15,9 +15,12 @@ from portal.letters import embargo, supplements
 from portal.letters import service as letters
 from portal.letters.issuance.download_links import build_download_context, resolve_download
 from portal.letters.jobs import register_jobs
+from portal.members.invitations.signers import Invitee
+from portal.members.people import service as people
 from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
+from portal.signoffs.requests.service import request_signatures
 from portal.signoffs.signed_works.entries import list_entries
 from tests.support.actors import anonymous_actor
 from tests.support.app import client_of
@@ -30,7 +33,7 @@ from tests.support.letters.issued import (
     list_recipients,
     sign_follow_up,
 )
-from tests.support.people import RIN, edit
+from tests.support.people import RIN, change, edit
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS
 from tests.support.sessions import client_with
@@ -214,6 +217,23 @@ def test_download_link_works_after_a_late_issue_until_the_signer_is_replaced(app
     send_request(scenario, "successor@company.example")
     with pytest.raises(NotFound):
         db.read(resolve_download, anonymous_actor(days=91), **arguments)
+
+
+def test_colleague_keeps_her_download_link_when_she_becomes_the_signer(app, make_scenario):
+    scenario, installation = open_vote(make_scenario(now=True)), app.extensions["rensho-installation"]
+    change(scenario, people.add_colleague, person=RIN)
+    invitees = [Invitee(scenario.member_ids[0], "Kana Mori", EMAIL, "en", "")]
+    db.run(
+        request_signatures,
+        scenario.staff,
+        round_id=scenario.round.id,
+        invitees=invitees,
+        copy_colleagues=True,
+    )
+    issue_open_vote(app, scenario)
+    path = build_download_context(installation, dict(list_mail("letters/issued"))[RIN.email])["download_path"]
+    send_request(scenario, RIN.email)
+    assert app.test_client().get(path).mimetype == "application/pdf"
 
 
 @pytest.mark.variation

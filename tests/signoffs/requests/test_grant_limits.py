@@ -1,6 +1,7 @@
 """Use cases keep the holder of a link within its letter, and away from what needs an account."""
 
 from dataclasses import replace
+from functools import partial
 
 import pytest
 
@@ -16,6 +17,7 @@ from portal.signoffs.requests import codes
 from portal.signoffs.requests.grants import declare_authority, find_granted_role
 from portal.signoffs.requests.links import open_link
 from portal.signoffs.requests.scope import is_in_scope
+from portal.signoffs.requests.service import request_signature
 from portal.signoffs.rounds.closing import cancel_round
 from tests.support.actors import anonymous_actor
 from tests.support.factories import configure
@@ -62,6 +64,16 @@ def test_code_is_reused_only_for_its_address_for_fifteen_minutes_while_its_reque
     send_request(vote, "successor@company.example")
     with pytest.raises(Forbidden):
         reuse(same)
+
+
+def test_code_is_still_reused_after_a_hand_over_that_keeps_the_link(vote):
+    token, other = send_request(vote), send_request(vote, member=1)
+    opened = start_code_session(token)
+    signer = vote.signatories[vote.member_ids[0]]
+    send_request(
+        vote, "zoe@company.example", actor=signer, use_case=partial(request_signature, keep_copied=True)
+    )
+    assert db.run(codes.reuse_code, anonymous_actor(), token=other, session_tokens=[opened.token])
 
 
 def test_link_of_a_standard_round_does_not_reach_a_strict_one(app, vote):
