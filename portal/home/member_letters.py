@@ -84,13 +84,23 @@ def list_member_letters(session: Session, actor: Actor, signers: Iterable[Actor]
     rows: dict[tuple[str | None, str], _Row] = {}
     for reader, campaign_id in cases:
         stages = list_own_stages(session, reader, campaign_id)
+        asked_again = _list_supplemented(session, reader, stages)
         for stage in stages:
-            if (key := (reader.member_id, stage.letter_id)) not in rows:
+            if (key := (reader.member_id, stage.letter_id)) not in rows and stage.round_id not in asked_again:
                 asks_mandate = stage is stages[0] and campaign_id in asked_for_mandate[reader.member_id or ""]
                 rows[key] = _build_row(session, reader, stage, asks_mandate=asks_mandate)
         if not stages and reader.grant is None and not reader.has_left:
             rows[reader.member_id, campaign_id] = _build_case_row(session, reader, own_cases[campaign_id])
     return sorted(rows.values(), key=lambda row: row.started_at, reverse=True)
+
+
+def _list_supplemented(session: Session, actor: Actor, stages: Iterable[Stage]) -> set[str]:
+    """Return the rounds of the letters that the company missed, and can now sign through a supplement."""
+    asked = (one for one in stages if one.round and "supplements" in one.round.frame)
+    parents = (
+        drafting.load_letter(session, one.letter_id).supplements for one in asked if one.is_open(actor.at)
+    )
+    return {parent.round_id for parent in parents if parent and actor.member_id not in parent.signed}
 
 
 def list_seat_cases(session: Session, actor: Actor, campaign_ids: Iterable[str]) -> list[tuple[Actor, str]]:

@@ -12,7 +12,7 @@ from portal.signoffs.requests.models import SignatureRequest
 from tests.support.client import hidden_fields, submit
 from tests.support.factories import configure
 from tests.support.rows import update
-from tests.support.scenarios.link_signer import sign_in
+from tests.support.scenarios.link_signer import sign_in, visitor
 from tests.support.sessions import client_for, client_with
 from tests.support.signoffs.requests import EMAIL, open_vote, send_request
 
@@ -65,6 +65,16 @@ def test_only_a_signatory_is_offered_the_download(app_and_letter):
         page = member_client(app, letter.scenario, number).get("/").text
         assert "Issued without your company’s signature." in page
         assert ">Download<" not in page
+
+
+@pytest.mark.variation
+def test_open_supplement_stands_for_the_letter_that_the_company_missed(app_and_letter):
+    app, letter = app_and_letter
+    letter.start_supplement()
+    letter.scenario.open("1", only=[letter.scenario.member_ids[4]], deadline=visitor(days=7).at)
+    page = member_client(app, letter.scenario, 4).get("/").text
+    assert ("Review and sign" in page, "No action needed" in page) == (True, False)
+    assert ">Download<" in member_client(app, letter.scenario).get("/").text
 
 
 def test_signer_for_two_companies_has_a_row_for_each(app, vote):
