@@ -63,6 +63,34 @@ def notify_members(
     email_company(session, actor, template, emails)
 
 
+def list_company_recipients(
+    session: Session,
+    round_id: str,
+    member_id: str,
+    roles: tuple[Role, ...] = (),
+    *,
+    copy_contact: bool = True,
+) -> list[Recipient]:
+    """Return a member's current signer and its users, limited to *roles*, and its contact.
+
+    Without *copy_contact*, the contact address is only a last resort. It is never used if it was ever sent a
+    request for the member, because that person may have been replaced, or if it is a former signer's.
+    """
+    recipients = list(list_round_recipients(session, round_id, [member_id], *roles).get(member_id, ()))
+    member = load_member(session, member_id)
+    known = {address_key(person.email) for person in list_requested_people(session, [member_id])}
+    known |= {address_key(recipient.email) for recipient in recipients}
+    if (
+        (copy_contact or not recipients)
+        and member.contact_email
+        and address_key(member.contact_email) not in known
+        and not is_former_signer(session, member_id, member.contact_email)
+    ):
+        language = get_association(session).language
+        recipients.append(RequestedSigner(CONTACT_ID, member.contact_email, language, "", member.names))
+    return recipients
+
+
 def notify_company(
     session: Session,
     actor: Actor,
@@ -75,23 +103,8 @@ def notify_company(
     roles: tuple[Role, ...] = (),
     copy_contact: bool = True,
 ) -> bool:
-    """Email a member's current signer and its users, limited to *roles*. Return False if there is nobody.
-
-    Without *copy_contact*, the contact address is only a last resort. It is never used if it was ever sent a
-    request for the member, because that person may have been replaced, or if it is a former signer's.
-    """
-    recipients = list(list_round_recipients(session, round_.id, [member_id], *roles).get(member_id, ()))
-    member = load_member(session, member_id)
-    known = {address_key(person.email) for person in list_requested_people(session, [member_id])}
-    known |= {address_key(recipient.email) for recipient in recipients}
-    if (
-        (copy_contact or not recipients)
-        and member.contact_email
-        and address_key(member.contact_email) not in known
-        and not is_former_signer(session, member_id, member.contact_email)
-    ):
-        language = get_association(session).language
-        recipients.append(RequestedSigner(CONTACT_ID, member.contact_email, language, "", member.names))
+    """Email the people of `list_company_recipients`. Return False if there is nobody."""
+    recipients = list_company_recipients(session, round_.id, member_id, roles, copy_contact=copy_contact)
     for recipient in recipients:
         values = {**context, "is_contact": recipient.id == CONTACT_ID}
         _queue(session, actor, f"{template}:{event_key}:{recipient.id}", recipient, round_, values)

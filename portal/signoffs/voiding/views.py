@@ -12,6 +12,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
+from portal.signoffs.emails import list_company_recipients
 from portal.signoffs.preconditions import MAX_REASON
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.rounds.signed_names import apply_signed_names
@@ -65,6 +66,7 @@ def void(round_id: str, signoff_id: str) -> ResponseReturnValue:
         names=db.fetch(apply_signed_names, round_id, [line])[0].names,
         error=error_message,
         replaced=replaced,
+        readers=db.fetch(list_company_recipients, round_id, approval.member_id),
         is_open=view.accepts_answers(actor.at),
         keeps_quorum=keeps_quorum,
         form=form,

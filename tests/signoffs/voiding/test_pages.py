@@ -131,3 +131,15 @@ def test_voiding_revokes_successors_link_only_if_voided_signer_chose_them(app, v
     send_request(vote, "next@company.example", actor=actor if is_passed_on else None)
     void(vote, approval)
     assert bool(db.read(requests.list_requests, vote.staff, round_id=vote.round.id)) is not is_passed_on
+
+
+@pytest.mark.variation
+def test_void_page_names_who_is_emailed_after_a_change_of_signer(site):
+    scenario = site.scenario
+    scenario.open(deadline=scenario.staff.at + timedelta(days=14))
+    approval = scenario.sign(0).signoff
+    send_request(scenario)
+    send_request(scenario, "successor@company.example")
+    page = site.get(scenario.staff, f"/rounds/{scenario.round.id}/approvals/{approval.id}/void")
+    readers = page.partition("emailed to: ")[2].partition("<")[0].strip().split(", ")
+    assert ("successor@company.example" in readers, EMAIL in readers) == (True, False)
