@@ -9,6 +9,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.actor import system_actor
+from portal.core.permissions import Role
 from portal.drafting.imports.reader import import_text
 from portal.letters.issuance import service as issuance
 from portal.members.invitations.contacts import invite_contacts
@@ -26,8 +27,10 @@ from portal.sending import drafts
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import mailbox
 from portal.signoffs.rounds.closing import close_round
+from tests.signoffs.views.browsing import Tab
 from tests.support.actors import anonymous_actor
 from tests.support.arguments import countersigning_arguments
+from tests.support.factories import add_user
 from tests.support.queued_mail import find_last
 from tests.support.rows import execute
 from tests.support.scenarios.link_signer import read_secrets
@@ -35,6 +38,7 @@ from tests.support.scenarios.office import JANE, LETTER
 from tests.support.scenarios.voting_site import Site
 from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sending.staff_pages import enter_signers
+from tests.support.sessions import client_for
 from tests.support.signing import click
 
 LINE = f"Acme Inc., Jane Smyth, {JANE}"
@@ -108,6 +112,17 @@ def test_only_a_correct_code_from_a_link_counts_as_joining(app, office, acme):
     status = get_status(office, acme)
     assert (status.main.state, status.other_invitations) == (JoinState.joined, ())
     assert "Invited to join" not in Site(app, office).get(office.staff, f"/members/{acme}")
+
+
+@pytest.mark.variation
+def test_officer_joins_by_signing_through_her_account(app, office, acme):
+    invite(office, acme)
+    officer = add_user(Role.officer, name="Jane Smyth", email=JANE, language="en")
+    office.send(LINE)
+    client = client_for(app, officer.person_id)
+    page = Tab(client, client.get(LinkVisitor(app).link, follow_redirects=True))
+    assert "Thank you" in page.press("Approve and sign", title="Counsel", naming="public").text
+    assert get_status(office, acme).main.state is JoinState.joined
 
 
 @pytest.mark.variation

@@ -22,6 +22,7 @@ from portal.document.document import check_text
 from portal.identity.people.email_addresses import address_key
 from portal.identity.sessions import SessionView
 from portal.identity.sso.providers import may_act_for
+from portal.members.invitations.joining import join_by_code
 from portal.members.member_merge import get_company_id, list_company_ids
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
@@ -176,6 +177,8 @@ def declare_authority(
         return
     row.title, row.declared_at = _parse_title(title), actor.at
     session.flush()
+    if get_code_request_id(actor.factors) is None:  # An account stands in for the code.
+        join_by_code(session, actor, row.email)
     log.append(session, actor, "signoffs:authority:declared", row.id, {})
 
 
