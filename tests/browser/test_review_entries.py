@@ -1,12 +1,17 @@
-"""Reloading New letter or Review, or leaving Review, loses nothing that was entered."""
+"""Staff's forms keep what was entered, also after reloading New letter or Review, or leaving Review."""
 
 import threading
 from collections.abc import Iterator
+from urllib.parse import urljoin
 
 import pytest
 from playwright.sync_api import Browser, Page, expect
 from werkzeug.serving import make_server
 
+from portal import db
+from portal.members.people.colleagues import CompanyPerson, get_person_entry_id
+from portal.members.people.service import fill_vacancy
+from tests.support.scenarios.office import ACME, OMAR
 from tests.support.sending import staff_pages
 
 pytestmark = pytest.mark.browser
@@ -72,3 +77,13 @@ def test_new_letter_survives_a_reload_and_the_next_one_starts_empty(page: Page) 
     expect(page.locator("#subject")).to_be_visible(timeout=30_000)
     page.goto(url)
     expect(text).to_have_text("")
+
+
+def test_typing_a_successor_selects_someone_else(page: Page, office) -> None:
+    member_id = office.members[ACME]
+    db.run(fill_vacancy, office.staff, member_id=member_id, person=CompanyPerson(OMAR, "Omar Reed"))
+    person = get_person_entry_id(member_id, OMAR)
+    page.goto(urljoin(page.url, f"/members/{member_id}/people/remove?person={person}"))
+    page.get_by_label("No successor").check()
+    page.locator("#email").fill("new@acme.example")
+    expect(page.get_by_label("Someone else")).to_be_checked()
