@@ -199,15 +199,18 @@ class CheckedPeople(History):
             partial(db.run, codes.reuse_code, self.visitor, token=link.token, session_tokens=tokens)
         )
 
+    def keeps_links(self, place) -> bool:
+        return place in self.model.places or bool(place.links_open and self.keeps_links(place.links_open))
+
     def check_reuse(self, new: list[Credential]) -> None:
-        """A recent code serves the address's other current links, until its own place ends."""
+        """A recent code serves the address's other current links, until its own link ends."""
         sessions = [held for held in self.credentials if held.kind == "session"]
         for link in (held for held in self.credentials if held.kind == "link"):
             own = [held for held in sessions if held.place.address == link.place.address]
             useless = own
             if link.place in self.model.places:
                 strangers = [held for held in sessions if held not in own]
-                useless = [held for held in own if held.place not in self.model.places] + strangers[-1:]
+                useless = [held for held in own if not self.keeps_links(held.place)] + strangers[-1:]
                 if recent := [held for held in own if held in new and held.place is not link.place]:
                     assert self.needs_no_code(link, recent), f"{link.place} needs a second code"
             assert not self.needs_no_code(link, useless), f"{link.place} opens without a code"
@@ -216,6 +219,8 @@ class CheckedPeople(History):
         for held in credentials:
             while held.kind == "link" and held.place.links_open:
                 held.place = held.place.links_open
+            if held.kind == "download" and held.place.links_open and self.keeps_links(held.place):
+                continue  # It follows the person's link, if they were sent one.
             place, is_current = held.place, held.place in self.model.places
             expected = {(place.company, place.case, place.role)} if is_current else set()
             reach = self.get_reach(held)
