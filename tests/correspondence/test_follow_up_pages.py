@@ -83,7 +83,7 @@ def test_unsent_supplement_leaves_record_response_at_the_top(app_and_letter):
     assert page.index("Ready to send") < page.index("No response recorded yet")
 
 
-def test_own_reference_is_alone_in_the_public_head_and_left_out_of_a_follow_up(app_and_letter):
+def test_own_reference_is_alone_in_the_public_head_and_only_cited_in_a_follow_up(app_and_letter):
     app, issued = app_and_letter
     scenario, staff = issued.scenario, client_of(app, issued.scenario.staff)
 
@@ -102,4 +102,5 @@ def test_own_reference_is_alone_in_the_public_head_and_left_out_of_a_follow_up(a
     assert "Our ref: HG 26-014" in page.text_content()
     editor = staff.get(submit(staff, f"/issues/{second.id}/follow-up", deadline="2099-09-01").location).text
     assert REMOVED_LINES_MESSAGE.render("en") in editor
-    assert "HG 26-014" not in editor
+    assert "Our ref: HG 26-014" not in editor
+    assert f"HG 26-014 ({second.reference})" in editor
