@@ -64,7 +64,12 @@ def index() -> ResponseReturnValue:
             demo_start=demo_start_hook()() if is_demo_available() else None,
         )
     user = get_signed_in_user()
-    if user.seat_id is None and not user.is_mailbox_session:
+    # Someone without any seat, such as a former officer, may still sign for a company.
+    if (
+        user.seat_id is None
+        and not user.is_mailbox_session
+        and (user.seats or not db.read(mailbox.list_roles, actor, token=user.token))
+    ):
         return redirect(url_for("members.seats"), 303)
     if user.needs_second_factor:
         target = url_for("home.index", countersign=request.args.get("countersign"))

@@ -13,7 +13,7 @@ from portal.members.authority_rules import is_same_person_name
 from portal.members.dto import InvitationView
 from portal.members.invitations.dto import build_invitation_views
 from portal.members.invitations.service import renew_invitation
-from portal.members.models import Invitation, InvitationState
+from portal.members.models import Invitation, InvitationLink, InvitationState
 
 
 def list_invited_officers(session: Session) -> tuple[InvitationView, ...]:
@@ -46,9 +46,15 @@ def remind_invited_officers(
             renew_invitation(session, actor, row, is_awaited=True)
 
 
-def has_accepted_as_officer(session: Session, email: str) -> bool:
-    """Return True if an officer's invitation to the address was accepted, which proves the address."""
-    query = sa.select(Invitation.roles).filter_by(
-        member_id=None, email_key=address_key(email), state=InvitationState.accepted
+def has_proved_address(session: Session, email: str) -> bool:
+    """Return True if the address accepted an invitation to be an officer or a company's user.
+
+    One that a letter's link carried does not count: before 0.8, anyone who was forwarded it could accept.
+    """
+    query = (
+        sa.select(Invitation.member_id, Invitation.roles)
+        .filter_by(email_key=address_key(email), state=InvitationState.accepted)
+        .where(Invitation.id.not_in(sa.select(InvitationLink.invitation_id)))
     )
-    return any(Role.officer in roles for roles in session.scalars(query).all())
+    rows = session.execute(query).all()
+    return any(roles if member_id else Role.officer in roles for member_id, roles in rows)

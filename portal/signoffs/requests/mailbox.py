@@ -15,7 +15,6 @@ from portal import db
 from portal.core.actor import SIGN_IN_PAGE, Actor, Factor, FactorKind, get_code_request_id, is_mailbox_session
 from portal.core.assurance import Assurance
 from portal.core.errors import FieldError, Forbidden, ValidationError
-from portal.core.permissions import Role
 from portal.identity import sessions
 from portal.identity.login import emailed_codes
 from portal.identity.people.email_addresses import address_key, get_email_error
@@ -23,7 +22,7 @@ from portal.identity.people.service import find_or_create_person, find_person
 from portal.identity.sessions import SessionGrant, SessionView, load_session
 from portal.members.contact_lookup import query_contacts
 from portal.members.invitations.joining import join_by_code
-from portal.members.invitations.officers import has_accepted_as_officer
+from portal.members.invitations.officers import has_proved_address
 from portal.members.member_merge import get_company_id, list_company_ids
 from portal.members.registry.service import find_association
 from portal.members.seats.service import list_person_seats
@@ -160,7 +159,7 @@ def find_roles(
 
     A case is left out if the signer's links were replaced after the session started. A session that was not
     opened with a code is limited to the companies of which the person is a user, unless it has a second
-    factor and an invitation has proved the address: an officer's, or any company user's.
+    factor and an invitation has proved the address: an officer's or a company user's, even a former one.
     """
     requests = _list_requests(session, user.email)
     if campaign_id is None:
@@ -179,17 +178,11 @@ def find_roles(
         and not (lost and (case_id, get_company_id(session, row.member_id)) in lost)
     )
     roles = [role for role in granted if role]
-    if is_mailbox_session(user.factors):
+    if not roles or is_mailbox_session(user.factors):
         return roles
-    seats = list_person_seats(session, user.person_id)
-    own_ids = {seat.member_id for seat in seats if seat.member_id}
-    is_officer = any(Role.officer in seat.roles for seat in seats)
-    if (
-        roles
-        and user.is_strong
-        and (own_ids or (is_officer and has_accepted_as_officer(session, user.email)))
-    ):
+    if user.is_strong and has_proved_address(session, user.email):
         return roles
+    own_ids = {seat.member_id for seat in list_person_seats(session, user.person_id)}
     return [role for role in roles if role.member_id in own_ids]
 
 

@@ -12,6 +12,7 @@ from portal.identity.people.service import create_person, find_person
 from portal.identity.sso.providers import may_act_for
 from portal.members.invitations.officers import list_invited_officers, remind_invited_officers
 from portal.members.invitations.service import invite_person
+from portal.members.models import Invitation, InvitationState
 from portal.members.seats import service as seats
 from portal.signoffs.rounds.closing import close_round
 from tests.signoffs.views.browsing import Tab
@@ -19,6 +20,7 @@ from tests.support.actors import make_actor
 from tests.support.app import client_of
 from tests.support.factories import configure
 from tests.support.queued_mail import read_mail
+from tests.support.rows import update
 from tests.support.scenarios.office import JANE, ROLES, circulate
 from tests.support.sending.link_visitor import LinkVisitor
 from tests.support.sessions import client_for
@@ -126,6 +128,17 @@ def test_officer_is_told_of_unsent_changes(app, office):
     assert "changes that have not been sent to the signers" in page
     assert "Discard changes" not in page
     assert "Review changes" not in page
+
+
+def test_former_officer_who_still_signs_for_a_company_gets_its_letters(app, office):
+    invite_officer(office)
+    person_id, seat_id = add_seat(office, Role.officer)
+    update(Invitation, state=InvitationState.accepted, answered_at=office.staff.at)
+    db.run(seats.end_seat, system_actor(office.staff.at), seat_id=seat_id)
+    former = client_for(app, person_id, None)
+    assert former.get("/").location == "/seats"
+    office.send(f"ACME, Jane Smith, {JANE}", rule="1")
+    assert "Approve and sign" in Tab(former, former.get("/")).follow("Review and sign").text
 
 
 def test_each_role_shows_the_others_task_only_if_the_session_may_act_for_it(app, office, monkeypatch):

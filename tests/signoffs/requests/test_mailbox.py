@@ -5,17 +5,18 @@ from dataclasses import replace
 import pytest
 
 from portal import db
-from portal.core.actor import Factor, FactorKind
+from portal.core.actor import Factor, FactorKind, system_actor
 from portal.core.errors import Forbidden, RateLimitExceeded, ValidationError
 from portal.core.permissions import Permission, Role
 from portal.identity.sessions import load_session, open_session
-from portal.members.models import Member
+from portal.members.invitations.service import invite_person
+from portal.members.models import Invitation, InvitationState, Member
 from portal.members.people.appointments import clear_appointee
 from portal.signoffs.requests import grants, links, mailbox
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureRequest
 from tests.support.factories import add_user, configure
-from tests.support.rows import insert, update
+from tests.support.rows import insert, insert_row, update
 from tests.support.scenarios.link_signer import ask, read_secrets, sign_in, visitor
 from tests.support.sessions import ensure_authenticator
 from tests.support.signoffs.requests import (
@@ -200,12 +201,23 @@ def test_password_session_needs_the_link_for_a_company_without_its_seat(vote):
     assert list_companies(grant) == []
 
 
-@pytest.mark.parametrize("has_second_factor", [True, False])
-def test_user_of_one_company_reaches_requests_for_others_with_a_second_factor(vote, has_second_factor):
+@pytest.mark.parametrize("lacks", ["", "second factor", "invitation", "proof of the address"])
+def test_invited_user_with_a_second_factor_reaches_requests_for_other_companies(vote, lacks):
     send_request(vote)
     person = create_account()
     add_user(Role.contributor, member_id=vote.member_ids[1], person_id=person.id)
-    kinds = [FactorKind.password, FactorKind.totp] if has_second_factor else [FactorKind.password]
+    if lacks != "invitation":
+        values = {
+            "email": EMAIL,
+            "name": "Kana",
+            "roles": [Role.contributor],
+            "member_id": vote.member_ids[2],
+        }
+        invitation = db.run(invite_person, system_actor(visitor().at), **values)
+        update(Invitation, state=InvitationState.accepted, answered_at=visitor().at)
+    if lacks == "proof of the address":  # Before 0.8, a forwarded letter's link could accept it.
+        insert_row("invitation_link", token_hash="0" * 64, invitation_id=invitation.id)
+    kinds = [FactorKind.password] if lacks == "second factor" else [FactorKind.password, FactorKind.totp]
     factors = [Factor(kind, visitor().at) for kind in kinds]
     grant = db.run(open_session, visitor(), person_id=person.id, factors=factors)
-    assert list_companies(grant) == ([vote.member_ids[0]] if has_second_factor else [])
+    assert list_companies(grant) == ([] if lacks else [vote.member_ids[0]])
