@@ -65,7 +65,7 @@ def test_joint_issuers_sign_by_link_and_are_published_as_equals(new_portal, wish
     assert [entry["issuer"] for entry in named] == [True, True]
     assert {entry["signer"]["name"] for entry in named} == {"Sam Okafor", "川原 翔太"}
     public = Browser(app, "en").open(f"/letters/{record['reference']}").text
-    assert "青空出版協会 Shota Kawahara 理事長" in public
+    assert "青空出版協会 Signed electronically Shota Kawahara 理事長" in public
     assert "Harbour Press" not in public
     pdf = io.BytesIO(staff.download(publish.replace("/publish", "/public/letter.pdf")))
     assert "青空出版協会" in Browser(app, "en").open("/verify").submit(file=(pdf, "letter.pdf")).text
