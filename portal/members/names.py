@@ -177,10 +177,16 @@ def _latin_key(name: str) -> tuple[int, str]:
 
 
 def is_sortable(member: Nameable, rule: OrderRule | str) -> bool:
-    """Return False if *rule* finds no reading or Latin-script name, so that code points decide the order."""
-    has_reading = rule != OrderRule.alphabetical and bool(_kana_reading(member))
-    name = fold_latin(printed_name(member.names, "en"))
-    return has_reading or all(_get_script_rank(char) == 0 for char in name if char.isalpha())
+    """Return True if *rule* can place *member* by a reading or a Latin-script name.
+
+    In kana order, an English name does not place a Japanese one: 月光 (Gekko) belongs after 風見 (Kazami).
+    """
+    name = printed_name(member.names, "en")
+    if rule != OrderRule.alphabetical:
+        if _kana_reading(member):
+            return True
+        name += strip_legal_form(member.names.get("ja", ""))
+    return all(_get_script_rank(char) == 0 for char in fold_latin(name) if char.isalpha())
 
 
 def describe_list_position(member: Nameable, rule: OrderRule | str) -> LazyMessage:

@@ -11,7 +11,7 @@ from tests.support.pdf.examples import make_projection, make_schedule_csv
 from tests.support.pdf.poppler import extract_pdf_text, strip_whitespace
 
 
-def describe(rule, name, reading="", layout=7):
+def describe(rule, name, reading="", layout=7, english=""):
     roll = [
         RollLine(
             member_id="id",
@@ -26,7 +26,7 @@ def describe(rule, name, reading="", layout=7):
             submission_digest=None,
             works=0,
         )
-        for names, kana in (({"en": "Éditions 21"}, ""), ({"ja": name}, reading))
+        for names, kana in (({"en": "Éditions 21"}, ""), ({"ja": name, "en": english}, reading))
     ]
     return _describe_order({"order": rule, "layout": layout}, roll, ("en", "ja"))
 
@@ -56,3 +56,11 @@ def test_signers_are_told_that_only_japanese_is_in_kana_order(rule, layout, is_p
     sentence = describe_signatory_order({"order": rule, "layout": layout}).render("en")
     assert sentence.startswith("Members are listed")
     assert ("Outside Japanese text" in sentence) is is_per_language
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("rule", list(OrderRule))
+def test_english_name_does_not_establish_kana_order(rule):
+    assert ("unsorted" in describe(rule, "月光文庫", english="Gekko")) is (rule != "alphabetical")
+    assert "unsorted" not in describe(rule, "えんぴつ出版", english="Enpitsu")
+    assert "unsorted" not in describe(rule, "株式会社GEKKO", english="Gekko")
