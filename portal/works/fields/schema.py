@@ -150,6 +150,8 @@ _NAME_DETAIL: Final = re.compile(
     re.IGNORECASE,
 )
 """Marks a heading about a creator that does not hold the name, such as 著者名（カナ）."""
+_ARTIST_HEADINGS: Final = frozenset({"作画", "漫画", "マンガ", "イラスト", "挿絵"})
+"""Most are also kinds of work, so as synonyms they would make a row of data look like a header."""
 _ORDINAL: Final = re.compile(r"[\s#_]*[\d①-⑳]+$")
 _OTHER_WORK: Final = re.compile(
     r"原作|原書|原著|原本|原曲|底本|親本|関連|参考|参照|引用|(?<!カ)セット|シリーズ|前作|続編|[前次]巻|予告|主題歌|著者|作者"
@@ -219,10 +221,13 @@ class _WorksHeadingMatcher(HeadingMatcher):
                     replace(match, exactness=Exactness.weak) if match.exactness is Exactness.exact else match
                     for match in columns[position]
                 ]
+            if heading == "巻数" and _holds_volume_totals(samples[position]):
+                columns[position] = [m for m in columns[position] if m.exactness is Exactness.saved]
             is_free = all(match.exactness is Exactness.partial for match in columns[position])
             name = unsplit.get(position, heading)
-            if name == "原作" and "作画" in headings:
-                name = "原作者"  # A manga's writer. Elsewhere, 原作 can be the title of an adapted work.
+            # Beside an artist, 原作 is the writer. Elsewhere, it can be the title of an adapted work.
+            if name in _ARTIST_HEADINGS or (name == "原作" and not _ARTIST_HEADINGS.isdisjoint(headings)):
+                name = "作者"
             if is_free and not self.is_ignored(heading) and self._holds_creators(name, samples[position]):
                 columns[position] = [HeadingMatch(Exactness.exact, 0, WorkField.creators.value)]
         for position in _find_series_numbers(headings, columns, samples):
@@ -263,6 +268,11 @@ class _WorksHeadingMatcher(HeadingMatcher):
             and not _NAME_DETAIL.search(heading)
             and (not values or any(map(_is_name, values)))
         )
+
+
+def _holds_volume_totals(values: Sequence[str]) -> bool:
+    """Return True if most of *values* give the length of a series, as 全12巻 does."""
+    return 2 * sum(bool(re.search("全|既刊|完結|続刊", text)) for text in values) > len(values)
 
 
 def _find_series_numbers(

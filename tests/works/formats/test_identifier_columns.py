@@ -158,8 +158,22 @@ def test_one_book_named_like_its_series_does_not_make_volumes():
     assert read(f"Book Title,Series Title,Volume Number\n{rows}").rows[1].title == "Salt B"
 
 
-def test_story_column_holds_creators_only_beside_an_artist():
-    assert list(read("書名,原作,作画\n潮,森川凛,星野葵\n").rows[0].creators) == ["森川凛", "星野葵"]
+@pytest.mark.variation
+def test_column_of_volume_totals_is_skipped_without_a_warning():
+    result = read("書名,巻数\n潮,全12巻\n凪,1\n波,既刊3巻\n")
+    assert [row.title for row in result.rows] == ["潮", "凪", "波"]
+    assert "unused-column" not in str(result.report.notices)
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("heading", ["漫画", "イラスト"])
+def test_art_column_of_marks_holds_no_creators(heading):
+    assert not read(f"書名,{heading}\n潮,あり\n凪,○\n波,なし\n").rows[0].creators
+
+
+@pytest.mark.parametrize("artist", ["作画", "漫画", "イラスト"])
+def test_story_column_holds_creators_only_beside_an_artist(artist):
+    assert list(read(f"書名,原作,{artist}\n潮,森川凛,星野葵\n").rows[0].creators) == ["森川凛", "星野葵"]
     assert list(read("作品名,原作,監督\n潮,海の物語,星野葵\n").rows[0].creators) == ["星野葵"]
 
 
