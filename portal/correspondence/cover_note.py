@@ -5,7 +5,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import date
 
-from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import (
     SOURCE_LANGUAGE,
     LazyMessage,
@@ -25,7 +24,7 @@ from portal.document.inline import to_plain_text
 from portal.drafting.imports.head_order import find_salutation
 from portal.letters.dto import IssueView
 from portal.letters.pdf.page_template import LayoutContext
-from portal.letters.pdf.parts.conventions import format_date, is_american
+from portal.letters.pdf.parts.conventions import format_date
 from portal.letters.register.addenda import LetterAddenda, describe_withdrawals
 
 
@@ -97,9 +96,8 @@ def _greet_recipients(record: Record, language: str) -> LazyMessage | None:
     return multilingual_message({language: text}) if text else None
 
 
-def _format_day(record: Record, day: date, language: str) -> str | LazyMessage:
-    letter = LayoutContext(record)
-    return format_date(letter, day, language) if is_american(letter) else lazy_date(day)
+def _format_day(record: Record, day: date, language: str) -> str:
+    return format_date(LayoutContext(record), day, language)
 
 
 def _mask_numbers(text: str) -> str:

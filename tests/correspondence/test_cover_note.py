@@ -29,7 +29,7 @@ def write(*deadlines, addenda=SIGNED, language="en", is_further=False, is_copy=F
 @pytest.mark.parametrize(
     ("language", "phrases"),
     [
-        ("en", "The letter has 28 signatories.\n\nThe letter asks for a reply by 15 Feb 2027."),
+        ("en", "The letter has 28 signatories.\n\nThe letter asks for a reply by 15 February 2027."),
         (
             "ja",
             "本書簡には28社・団体が署名しています。\n\n本書簡では、2027年2月15日までのご回答をお願いしております。",
@@ -41,7 +41,7 @@ def test_note_gives_the_count_and_the_reply_date(language, phrases):
 
 
 def test_note_gives_the_earliest_of_several_deadlines():
-    assert "The earliest of the letter’s deadlines is 15 Feb 2027." in write(LATER, DUE).text
+    assert "The earliest of the letter’s deadlines is 15 February 2027." in write(LATER, DUE).text
 
 
 def test_note_has_no_reply_date_without_a_deadline_or_in_a_further_email():
