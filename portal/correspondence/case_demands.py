@@ -1,7 +1,8 @@
 """Follow each demand through the letters of a case.
 
-A follow-up renumbers the demands that it repeats. They are recognised by identical wording, or because staff
-say so. Similar wording is not enough: "Disclose your sources" and "Disclose your revenue" differ by one word.
+A follow-up renumbers the demands that it repeats. They are recognised by identical wording, apart from the
+deadline, or because staff say so. Similar wording is not enough: "Disclose your sources" and "Disclose your
+revenue" differ by one word.
 
 Block IDs cannot decide this either, because a reworded paragraph keeps its ID.
 """
@@ -19,6 +20,7 @@ from portal.correspondence.demand_status import (
     compute_demand_statuses,
 )
 from portal.correspondence.dto import CorrespondenceView, ResponseView, has_same_recipient
+from portal.document.quantities import replace_date
 
 
 def group_mentions(mentions: Sequence[Mention], links: Mapping[str, str]) -> list[list[Mention]]:
@@ -51,7 +53,9 @@ def _repeats(mention: Mention, earlier: Mention, links: Mapping[str, str]) -> bo
     follows = earlier.issue.successor == mention.issue.reference or earlier.issue.reference in str(
         [letter["subject"], letter["sections"]]
     )
-    is_same = bool(wording) and wording == earlier.demand.text.get(language, "").split()
+    old = earlier.demand.text.get(language, "")
+    renewed = replace_date(old, earlier.demand.deadline, mention.demand.deadline)
+    is_same = bool(wording) and wording in (old.split(), renewed.split())
     return follows and is_same and has_same_recipient(mention.issue, earlier.issue)
 
 

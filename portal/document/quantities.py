@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from datetime import date
 from typing import Final
 
+from portal.core.i18n.dates import DateStyle, format_day
 from portal.core.i18n.era import ERAS
 
 MONTHS: Final = (
@@ -105,6 +106,35 @@ _JAPANESE: Final = re.compile(
     """,
     re.VERBOSE | re.IGNORECASE,
 )
+_NUMERAL: Final = r"[\d〇一二三四五六七八九十元]"
+_WRITTEN_DATE: Final = re.compile(
+    rf"""
+    (?:\b(?:mon|tues|wednes|thurs|fri|satur|sun)day,?\s(?:the\s)?)?
+      \b(?:\d\d?(?:st|nd|rd|th)?\s(?:of\s)?(?:{_MONTH})|(?P<us>{_MONTH})\s\d\d?(?:st|nd|rd|th)?),?\s\d{{4}}
+    | (?P<ja>(?:(?P<era>{_ERA}){_NUMERAL}{{1,3}}|{_NUMERAL}{{4}})年{_NUMERAL}{{1,2}}月{_NUMERAL}{{1,3}}日)
+      (?:\s?[（(][月火水木金土日](?:曜日?)?[）)]|[月火水木金土日]曜日?)?
+    | (?P<iso>\d{{4}}-\d\d-\d\d)
+    """,
+    re.VERBOSE | re.IGNORECASE,
+)
+"""A full date, with any weekday, in text that is not normalized."""
+
+
+def replace_date(text: str, old: date | None, new: date | None) -> str:
+    """Write *new* wherever *text* gives *old* in full, in the same form but without a weekday."""
+
+    def rewrite(match: re.Match[str]) -> str:
+        found = extract_quantities(match[0], "ja" if match["ja"] else "en")
+        if not (old and new and found) or old == new or found[0].value != old.isoformat():
+            return match[0]
+        if match["ja"]:
+            return format_day(new, DateStyle("ja", era=bool(match["era"])))
+        if match["iso"]:
+            return new.isoformat()
+        month = MONTHS[new.month - 1].title()
+        return f"{month} {new.day}, {new.year}" if match["us"] else f"{new.day} {month} {new.year}"
+
+    return _WRITTEN_DATE.sub(rewrite, text)
 
 
 def extract_quantities(text: str, language: str) -> tuple[Quantity, ...]:

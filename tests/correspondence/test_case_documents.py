@@ -5,6 +5,7 @@ import io
 import json
 import re
 import zipfile
+from dataclasses import replace
 from datetime import date, timedelta
 
 import pytest
@@ -17,8 +18,15 @@ from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.correspondence import entries, service
+from portal.correspondence.case_demands import group_mentions
 from portal.correspondence.chronology import get_chronology
-from portal.correspondence.demand_status import Assessment
+from portal.correspondence.demand_status import (
+    Assessment,
+    Demand,
+    Mention,
+    compute_demand_statuses,
+    extract_demands,
+)
 from portal.correspondence.dto import Attachment, ManualDelivery
 from portal.correspondence.escalation import case_file, documents, mandates
 from portal.correspondence.escalation import service as escalation
@@ -382,6 +390,56 @@ def test_pasted_letter_without_demands_is_followed_up_without_assumptions(issued
     assert f"issued the letter HG 26-014 ({issued.letter.reference}) to" in draft
     assert "Product" not in draft
     assert "set out the matter as follows.\n“Old.”\n\nOur correspondence" in draft
+
+
+def repeat_demand(issued, wording, deadline, language="en"):
+    """Return the follow-up to a pasted letter with one demand."""
+    sections = {language: build_sections([Block("", BlockKind.demand, wording, number=1, deadline=deadline)])}
+    text = Document(languages=(language,), prevails=language, subject={language: "Fees"}, sections=sections)
+    letter = {**issued.letter.editions[0].projection, **text.as_json(), "delivery": {}}
+    demands = compute_demand_statuses(extract_demands(letter), [], None)
+    case = documents.EscalationCase(letter=letter, addenda=issued.get_addenda(), demands=demands)
+    return build_follow_up_letter(case, LATE)
+
+
+@pytest.mark.variation
+def test_follow_up_replaces_the_deadline_in_a_demand_which_is_still_recognised(issued):
+    old = date(2027, 2, 15)
+    later = replace(issued.letter, id="later")
+    for language, wording, expected in [
+        ("en", "Pay by February 15, 2027 for May 1, 2026.", "Pay by September 1, 2027 for May 1, 2026."),
+        ("en", "Reply by Monday, 15th February 2027.", "Reply by 1 September 2027."),
+        ("ja", "２０２７年２月１５日（月）までに回答すること。", "2027年9月1日までに回答すること。"),
+        ("ja", "令和九年二月十五日までに回答すること。", "令和9年9月1日までに回答すること。"),
+    ]:
+        draft = repeat_demand(issued, wording, old, language)
+        assert [(block.text, block.deadline) for block in draft.demands(language)] == [(expected, LATE)]
+        assert "later one applies" not in render(draft)
+        first = Mention(
+            replace(issued.letter, successor=later.reference), Demand(1, {"en": wording, "ja": wording}, old)
+        )
+        second = Mention(later, Demand(1, {"en": expected, "ja": expected}, LATE))
+        assert group_mentions([first, second], {}) == [[first, second]]
+    assert "later one applies" in render(repeat_demand(issued, "Reply by 15 February.", old))
+
+
+@pytest.mark.variation
+def test_follow_up_gives_no_deadline_to_a_demand_that_had_none(issued):
+    draft = repeat_demand(issued, "Immediately stop training.", None)
+    assert [block.deadline for block in draft.demands("en")] == [None]
+    assert "reply in writing by 1 September 2027." in render(draft)
+    assert "deadline" not in render(draft)
+
+
+@pytest.mark.variation
+def test_repeated_demand_without_a_deadline_has_as_long_as_the_others(issued):
+    dated, undated = compute_demand_statuses([Demand(1, {}, LATE), Demand(2, {}, None)], [], TODAY)
+    mentions = (Mention(issued.letter, undated.demand),) * 2
+    refused = replace(
+        undated, assessment=Assessment.refused, answered_at=AT - timedelta(1), mentions=mentions
+    )
+    assert not suggest_escalation_steps("letter", [dated, refused])
+    assert suggest_escalation_steps("letter", [replace(dated, days_left=-1), refused])
 
 
 @pytest.mark.variation

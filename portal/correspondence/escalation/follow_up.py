@@ -15,6 +15,7 @@ from portal.document.document import MAX_SUBJECT, Block, BlockKind, Document, do
 from portal.document.head_lines import remove_own_references
 from portal.document.inline import escape_inline, to_plain_text
 from portal.document.numbering import JAPANESE_FORMULAS
+from portal.document.quantities import replace_date
 from portal.drafting.composition.formulas import remove_demand_summary
 from portal.drafting.imports.head_order import find_salutation
 from portal.letters.publishing import is_embargo_legend
@@ -25,8 +26,8 @@ def build_follow_up_letter(
 ) -> Document:
     """Build a follow-up that acknowledges the last response and repeats the unmet demands, if any.
 
-    A demand is due on *deadline*, unless it already has a later one. Its exact wording and the earlier
-    letter's reference identify it (`portal.correspondence.case_demands`). The template's
+    *deadline* replaces a demand's earlier one, also in its wording. The wording and the earlier letter's
+    reference identify the demand (`portal.correspondence.case_demands`). The template's
     citations of annexes take their letters from *annexes*, which defaults to a schedule of works.
     """
     annexes = annexes or assign_annex_letters(has_exhibits=False, has_schedule=True)
@@ -36,7 +37,7 @@ def build_follow_up_letter(
     def iter_entries(language: str) -> Iterator[Entry]:
         sections = original.sections[language]
         yield from _iter_reused_opening(case, original, language)
-        yield from build_paragraphs(_iter_introduction(case, deadline), language)
+        yield from build_paragraphs(_iter_introduction(case, unmet, deadline), language)
         if annexes.exhibits:
             yield from _find_annex_citation(case, annexes, language)
         for entry in list_entries(section for section in sections if section.id == "standing"):
@@ -48,9 +49,9 @@ def build_follow_up_letter(
             yield Heading(msg("Outstanding requests").render(language), id="demands")
         for number, status in enumerate(unmet, start=1):
             text, items = _find_wording(case, status, language)
-            due = max(deadline, status.current_deadline or status.demand.deadline or deadline)
-            yield Block("", BlockKind.demand, text, number=number, deadline=due)
-            yield from items
+            old, due = _get_deadlines(case, status, deadline)
+            yield Block("", BlockKind.demand, replace_date(text, old, due), number=number, deadline=due)
+            yield from (replace(item, text=replace_date(item.text, old, due)) for item in items)
         ending = list_entries(section for section in sections if section.id in {"talks", "rights", "about"})
         yield from ending
         blocks = list(original.iter_blocks(language))
@@ -115,7 +116,28 @@ def _find_annex_citation(case: EscalationCase, annexes: AnnexLetters, language: 
     return [replace(block, id="") for block in facts if citation in to_plain_text(block.text)][-1:]
 
 
-def _iter_introduction(case: EscalationCase, deadline: date) -> Iterator[LazyMessage]:
+def _get_deadlines(
+    case: EscalationCase, status: DemandStatus, deadline: date
+) -> tuple[date | None, date | None]:
+    """Return the deadline that goes with a demand's latest wording, and its deadline in the follow-up.
+
+    A demand without one gets none, or "stop immediately" would become leave to continue. The exception is a
+    template letter, whose follow-up says that its deadlines permit no use in the meantime.
+    """
+    current = status.current_deadline or status.demand.deadline or (deadline if case.from_template else None)
+    return (status.mentions or [status])[-1].demand.deadline, current and max(deadline, current)
+
+
+def _may_keep_old_deadline(case: EscalationCase, status: DemandStatus, deadline: date) -> bool:
+    """Return True if an extended demand's wording has no date to replace. It may say "by 15 February"."""
+    old, due = _get_deadlines(case, status, deadline)
+    texts = (status.mentions or [status])[-1].demand.text.values()
+    return old != due and any(replace_date(text, old, due) == text for text in texts)
+
+
+def _iter_introduction(
+    case: EscalationCase, unmet: Sequence[DemandStatus], deadline: date
+) -> Iterator[LazyMessage]:
     yield (
         # A finished PDF prints its own date and number, which may differ from the record's.
         msg(
@@ -134,17 +156,24 @@ def _iter_introduction(case: EscalationCase, deadline: date) -> Iterator[LazyMes
             reference=issue.reference,
             day=format_day(at.date(), case.letter),
         )
-    yield (
-        msg("We ask you to address the outstanding requests below by the dates stated.")
-        if case.demands
-        else msg(
-            "We ask you to consider the matters raised in our letter and to reply in writing by %(day)s.",
-            day=format_day(deadline, case.letter),
-        )
+    day, dues = (
+        format_day(deadline, case.letter),
+        [_get_deadlines(case, status, deadline)[1] for status in unmet],
     )
-    if case.demands and not case.from_template:  # A pasted request may have its old date in its text.
+    if not unmet:
+        yield msg(
+            "We ask you to consider the matters raised in our letter and to reply in writing by %(day)s.",
+            day=day,
+        )
+    elif all(dues):
+        yield msg("We ask you to address the outstanding requests below by the dates stated.")
+    else:
+        yield msg(
+            "We repeat our outstanding requests below, and ask you to reply in writing by %(day)s.", day=day
+        )
+    if not case.from_template and any(_may_keep_old_deadline(case, status, deadline) for status in unmet):
         yield msg("If the wording of a request mentions an earlier deadline, the later one applies.")
-    elif case.demands:
+    elif case.from_template and unmet:
         yield msg("These deadlines do not permit any use of the Members’ works in the meantime.")
 
 

@@ -31,7 +31,7 @@ def suggest_escalation_steps(
     if stage == "litigation":
         return {EscalationStep.litigation: stage_reason}
     assessments = {
-        Assessment.unanswered if _is_asked_again(status) else status.assessment for status in demands
+        Assessment.unanswered if _is_asked_again(status, demands) else status.assessment for status in demands
     }
     steps: dict[EscalationStep, LazyMessage] = {}
     harsher_steps = (
@@ -52,9 +52,13 @@ def suggest_escalation_steps(
     return steps | ({EscalationStep.regulator: stage_reason} if stage == "regulator" else {})
 
 
-def _is_asked_again(status: DemandStatus) -> bool:
-    """Return True while a follow-up gives the recipient time to improve on its answer."""
-    has_time = status.days_left is not None and status.days_left >= 0
+def _is_asked_again(status: DemandStatus, demands: Sequence[DemandStatus]) -> bool:
+    """Return True while a follow-up gives the recipient time to improve on its answer.
+
+    A demand without a deadline has as long as the other *demands*.
+    """
+    timed = demands if status.days_left is None else [status]
+    has_time = any(one.days_left is not None and one.days_left >= 0 for one in timed)
     return (
         has_time
         and status.assessment is not Assessment.met
