@@ -98,7 +98,7 @@ class ResponseForm(Form):
     file = FileField(_l("Copy of the response"))
     file_name = StringField(_l("File name"), [Length(max=200)])
     is_file_shared = BooleanField(_l("Share this file with members"))
-    is_old_file_shared = BooleanField(_l("Share this file with members"))
+    is_old_file_shared = BooleanField()
     """Applies to the file that an edited response keeps, so that a new upload does not inherit it."""
 
     numbers: tuple[int, ...] = ()

@@ -75,6 +75,16 @@ def test_edited_response_keeps_the_choice_only_for_the_same_file(replies):
     assert replies.download() == [None]
 
 
+@pytest.mark.variation
+def test_edited_response_names_the_file_that_it_keeps(replies):
+    replies.record(b"first")
+    page = replies.staff.get(
+        f"/issues/{replies.issued.letter.id}/responses/new?replaces={replies.list_ids()[0]}"
+    )
+    assert page.text.count("Share this file with members") == 1
+    assert "” with members</label>" in page.text
+
+
 def test_file_with_a_withheld_name_is_shared_only_if_staff_keep_it(replies):
     question = replies.record(SECRET, is_file_shared="y")
     assert "that Company 1, Inc. has withheld" in question.text

@@ -9,6 +9,7 @@ from typing import Any
 
 from flask import render_template, request
 from flask.typing import ResponseReturnValue
+from flask_babel import gettext
 
 from portal import db
 from portal.campaigns.service import get_campaign
@@ -95,6 +96,8 @@ def respond(issue_id: str) -> ResponseReturnValue:
     old = db.read(service.get_response, current_actor(), response_id=old_id) if old_id else None
     form = forms.build_response_form(demands, **(_to_form_data(old) if old else {}))
     old_file = replace(old.file, name=form.file_name.data or old.file.name) if old and old.file else None
+    if old_file:
+        form.is_old_file_shared.label.text = gettext("Share “%(name)s” with members", name=old_file.name)
     if form.validate_on_submit():
         upload = store_upload(form.file.data)
         file, choice = (upload, form.is_file_shared) if upload else (old_file, form.is_old_file_shared)
