@@ -117,6 +117,8 @@ def test_later_date_is_sealed_and_offered_for_publication(dated):
     assert click(staff, status, "Publish letter").status_code == 422
     click(staff, status, "Publish letter", when="now")
     assert get_outcome(issued) == ("published", None)
+    page = staff.get(f"/letters/{record['reference']}").text
+    assert "2099" in page.partition('<article class="paper"')[2].partition("</p>")[0]
 
 
 @pytest.mark.variation
