@@ -24,7 +24,7 @@ def build_sample_letter(session: Session) -> tuple[DraftTerms, Document]:
     )
     frame: Frame = {
         "format": FORMAT,
-        "association": describe_association(session),
+        "association": describe_association(session, document.languages),
         "addressee": {
             "names": {language: msg("Recipient").render(language)},
             "office": None,

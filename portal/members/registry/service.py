@@ -128,6 +128,8 @@ def set_association(
             **(choices or {}),
         },
     }
+    if translated := values["settings"].get("translated_names"):
+        values["settings"]["translated_names"] = [code for code in translated if code in values["names"]]
     if row is None:
         session.add(Association(id=1, **values))
         if with_seal:
@@ -162,8 +164,9 @@ def update_association_settings(
 
 
 def add_association_name(session: Session, actor: Actor, *, language: str, name: str) -> AssociationView:
-    """Give the association a name in *language*, unless it has one."""
+    """Give the association a name in *language*, unless it has one, for letters that need that language."""
     current = get_association(session)
+    added = {language} - current.names.keys()
     return set_association(
         session,
         actor,
@@ -173,6 +176,7 @@ def add_association_name(session: Session, actor: Actor, *, language: str, name:
         contact=current.contact,
         language=current.language,
         order_rule=current.order_rule,
+        choices={"translated_names": sorted({*current.settings.get("translated_names", ()), *added})},
         expected_digest=current.digest,
     )
 

@@ -26,7 +26,7 @@ from portal.campaigns.recipients import get_recipient_lists, list_address_lines
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.letter import layouts
 from portal.core.letter.address_blocks import edit_main_address, get_block, list_block_languages
 from portal.core.letter.addressee import Addressee
@@ -143,7 +143,7 @@ def _describe_letter(
     frame: Frame = {
         "format": FORMAT,
         "layout": layouts.CURRENT,
-        "association": describe_association(session),
+        "association": describe_association(session, letter.languages),
         "addressee": _describe_addressee(campaign.addressee, letter),
         "delivery": dict(letter.brief.get("delivery") or {}),
         **build_option_keys(options, letter.brief),
@@ -189,11 +189,18 @@ def _find_deferred_frame(session: Session, reference: str) -> Frame | None:
     return next((frame for frame in frames if frame["supplements"]["reference"] == reference), None)
 
 
-def describe_association(session: Session) -> Association:
-    """Return the current name, address and letterhead, as a frame holds them."""
+def describe_association(session: Session, languages: Iterable[str]) -> Association:
+    """Return the current name, address and letterhead, as the frame of a letter in *languages* holds them.
+
+    A letterhead prints every name, so one that was entered for a translation is omitted unless it is needed.
+    """
     association = get_association(session)
+    translated = association.settings.get("translated_names", ())
+    needed = {get_localized_text(association.names, code) for code in (association.language, *languages)}
     details: Association = {
-        "names": dict(association.names),
+        "names": {
+            code: name for code, name in association.names.items() if code not in translated or name in needed
+        },
         "address": {language: list(lines) for language, lines in association.address.items()},
         "contact": association.contact,
     }
@@ -291,13 +298,13 @@ def restore_shown_frame(view: RoundView, digest: str) -> RoundView:
     return view
 
 
-def list_changed_association_keys(session: Session, frame: Frame) -> list[str]:
-    """Return the keys of `describe_association` that changed since *frame*. A supplement has none."""
-    if "supplements" in frame:
+def list_changed_association_keys(session: Session, view: RoundView) -> list[str]:
+    """Return the keys of `describe_association` that changed since sending. A supplement has none."""
+    if "supplements" in view.frame:
         return []
     frozen, current = (
         {**details, "address": {language: lines for language, lines in details["address"].items() if lines}}
-        for details in (frame["association"], describe_association(session))
+        for details in (view.frame["association"], describe_association(session, view.subject.keys()))
     )
     return [key for key in frozen | current if frozen.get(key) != current.get(key)]
 

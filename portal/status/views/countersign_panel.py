@@ -79,7 +79,7 @@ def load_countersign_panel(actor: Actor, view: RoundView, action: OfficerAction 
         is_blocked=bool(stops - {"overdue", "passage"}),
         may_sign=may_sign,
         lacks_officers=_lacks_officers(view),
-        changed_association_keys=() if is_complete else db.fetch(list_changed_association_keys, view.frame),
+        changed_association_keys=() if is_complete else db.fetch(list_changed_association_keys, view),
         text=_load_text(actor, view) if action or may_issue else None,
         own_unsigned=_list_own_unsigned(actor, view) if may_sign and actor.own_member_ids else (),
         omissions=db.read(get_omissions, actor, view, with_titles=has_schedule(view.frame))

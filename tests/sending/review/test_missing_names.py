@@ -5,7 +5,8 @@ import pytest
 
 from portal import db
 from portal.core.permissions import Role
-from portal.members.registry.service import find_members_by_name, get_association
+from portal.members.registry.service import find_members_by_name, get_association, set_association
+from portal.signoffs.rounds.frame import describe_association, list_changed_association_keys
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from tests.support.factories import add_staff
 from tests.support.sending.staff_pages import open_review, press
@@ -42,6 +43,34 @@ def test_names_entered_on_review_are_printed(office_site, office, review):
     assert association == {"en": "Harbour Association", "ja": "港湾協会"}
     assert {"en": "Acme, Inc.", "ja": "アクメ株式会社"} in companies
     assert {"en": "Aozora Inc.", "ja": "株式会社青空"} in companies
+
+
+def save_association_names(office, names, language="en"):
+    current = db.fetch(get_association)
+    details = {"code": current.code, "address": current.address, "contact": current.contact}
+    db.run(set_association, office.staff, names=names, language=language, **details)
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(("language", "printed"), [("en", ["en"]), ("ja", ["en", "ja"])])
+def test_name_entered_for_a_translation_stays_off_other_letters(
+    office_site, office, review, language, printed
+):
+    press(office_site, review, 303, send="1", missing_name_association="港湾協会")
+    save_association_names(office, {"en": "Harbour Association", "ja": "港湾連盟"}, language)
+    view = office.start_letter().send()
+    assert sorted(view.frame["association"]["names"]) == printed
+    assert db.fetch(list_changed_association_keys, view) == []
+    assert db.fetch(describe_association, ["en", "ja"])["names"]["ja"] == "港湾連盟"
+
+
+@pytest.mark.variation
+def test_name_entered_in_settings_is_on_every_letter(office_site, office, review):
+    press(office_site, review, 303, send="1", missing_name_association="港湾協会")
+    names = {"en": "Harbour Association", "ja": "港湾協会"}
+    save_association_names(office, {**names, "ja": ""})
+    save_association_names(office, names)
+    assert office.start_letter().send().frame["association"]["names"] == names
 
 
 @pytest.mark.variation
