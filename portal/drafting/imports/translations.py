@@ -1,9 +1,13 @@
 """Combine a letter with its translation. No I/O."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
+from portal.document.blocks import list_entries
+from portal.document.inline import to_plain_text
+from portal.document.plain_text import ParsedText
 from portal.drafting.imports.conventions import ORGANIZATION
+from portal.drafting.imports.languages import DETECTED_LANGUAGES, detect_language
 from portal.drafting.imports.letterhead import Letterhead, names_only_own
 from portal.drafting.imports.parts import REPLACED_PARTS, Part
 from portal.drafting.imports.reader import ImportedLetter
@@ -19,6 +23,29 @@ def add_translation(original: ImportedLetter, translation: ImportedLetter) -> Im
         signatories=original.signatories or translation.signatories,
         images={**original.images, **translation.images},
     )
+
+
+def match_languages(imported: ImportedLetter, draft: Mapping[str, ParsedText]) -> list[str]:
+    """Return the language in *draft* of each imported text, or its own if the draft lacks it.
+
+    A file's words decide, because a translator may have typed over an exported file. They are compared with
+    the draft's words if their language is not detectable, or is the one that the file was exported in.
+    """
+    if len(imported.texts) > 1:
+        return list(imported.texts)
+    [(own, text)] = imported.texts.items()
+    bases = {code: code.partition("-")[0] for code in draft}
+    guess = _detect_text_language(text, bases.get(own) or next(iter(bases.values())))
+    alike = [code for code in draft if _detect_text_language(draft[code], guess) == guess]
+    if imported.source_digest and own in alike:
+        return [own]
+    named = [code for code in draft if bases[code] == guess]
+    return [*named, *(code for code in alike if bases[code] not in DETECTED_LANGUAGES), guess][:1]
+
+
+def _detect_text_language(text: ParsedText, default: str) -> str:
+    lines = (to_plain_text(entry.text) for entry in list_entries(text.sections))
+    return detect_language(" ".join([text.subject, *lines]), default)
 
 
 def list_translated_names(letters: Iterable[ImportedLetter], own: Letterhead) -> list[str]:

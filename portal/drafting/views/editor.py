@@ -42,6 +42,7 @@ from portal.drafting.imports.service import (
     set_subject,
 )
 from portal.drafting.imports.spacing import join_recipient_lines
+from portal.drafting.imports.translations import match_languages
 from portal.drafting.imports.typed_lists import read_typed_lists
 from portal.drafting.prosemirror import sections_to_json
 from portal.drafting.service import LetterView
@@ -229,6 +230,8 @@ def _import_upload(view: LetterView, form: Any) -> tuple[ResponseReturnValue | N
             for upload in () if "lacking" in context else request.files.getlist("file"):
                 upload.close()  # The editor has its text now.
             return None, context
+        if form.pending and not form.pending.pdf:
+            _require_languages(view, form, form.pending)  # Before the user checks its parts in vain.
     if not form.pending:
         return None, {"rejected": form.problems}
     page = render_template(
@@ -243,21 +246,27 @@ def _keep_subject(view: LetterView, form: Any, imported: ImportedLetter) -> Impo
     return set_subject(imported, plain_text.SourceParser(form[f"text_{code}"].data or "").subject or "")
 
 
+def _require_languages(view: LetterView, form: Any, imported: ImportedLetter) -> list[str]:
+    """Return the draft's language for each imported text. Raises `ValidationError` if it lacks one."""
+    draft = {code: plain_text.SourceParser(form[f"text_{code}"].data or "").text for code in view.languages}
+    languages = match_languages(imported, draft)
+    if unknown := [code for code in languages if code not in draft]:
+        form.pending = None  # Return to the editor, where a language can be added.
+        message = msg(
+            "The file is in %(language)s. Add that language to the letter first.",
+            language=get_localized_language_name(unknown[0]),
+        )
+        raise make_file_error(message)
+    return languages
+
+
 def _import_into_form(view: LetterView, form: Any, imported: ImportedLetter) -> dict[str, Any]:
     """Merge the uploaded file into the form's text, without saving. Raises `ValidationError`.
 
     The file replaces the text instead if the text that it was exported from is unknown. If it lacks edits of
     its previous upload, it may be another reviewer's copy, so nothing is merged until the user has decided.
     """
-    texts = dict(imported.texts)
-    if len(texts) == len(view.languages) == 1:
-        texts = dict(zip(view.languages, texts.values(), strict=True))
-    if unknown := [code for code in texts if code not in view.languages]:
-        message = msg(
-            "The file is in %(language)s. Add that language to the letter first.",
-            language=get_localized_language_name(unknown[0]),
-        )
-        raise make_file_error(message)
+    texts = dict(zip(_require_languages(view, form, imported), imported.texts.values(), strict=True))
     _save_images(imported.images.values())
     base = db.fetch(exported_texts.find_exported_text, view.id, imported.source_digest)
     merged = {}

@@ -12,6 +12,8 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.drafting import working_copy
+from portal.drafting.imports.reader import import_text
+from portal.drafting.imports.translations import match_languages
 from portal.identity.people.service import create_person
 from portal.web.form_recovery import capture_form
 from tests.support.actors import make_actor
@@ -229,6 +231,47 @@ def test_file_with_a_recipient_replaces_the_copies_even_if_it_has_none(app, scen
         imported = staff.post(url, data=get_form_fields(imported.text))
     assert staff.post(url, data=get_form_fields(imported.text)).status_code == 303
     assert get_form_fields(staff.get(url).text)["cc_en"].strip() == copies
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("head", ["", "2027年4月12日\n\n株式会社ミカゲ画像\n代表取締役社長 森田 健 様\n\n"])
+def test_file_in_another_language_is_imported_only_once_the_draft_has_it(app, scenario, head):
+    draft = SharedDraft(app, scenario).start("We ask you to stop.")
+    url, text = f"{draft.path}/edit", f"{head}写真の無断利用について\n\n利用の中止を求めます。"
+
+    def upload(shown):
+        file = {"file": (io.BytesIO(text.encode()), "letter.txt"), "import": "review"}
+        return draft.staff.post(url, data=get_form_fields(shown.text) | file)
+
+    rejected = upload(draft.staff.get(url))
+    assert rejected.status_code == 422
+    assert "Add that language to the letter first." in rejected.text
+    assert 'name="translation"' in rejected.text
+    fields = get_form_fields(rejected.text) | {"translation": "ja"}
+    imported = upload(draft.staff.post(url, data=fields, follow_redirects=True))
+    if "Check the parts" in imported.text:
+        imported = draft.staff.post(url, data=get_form_fields(imported.text))
+    fields = get_form_fields(imported.text)
+    assert "We ask you to stop." in fields["text_en"]
+    assert "利用の中止を求めます。" in fields["text_ja"]
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("draft", "text", "exported_as", "expected"),
+    [
+        ({"de": "Wir sind nicht dafür."}, "Gebühren", "", "de"),
+        ({"en": "We object.", "pt-BR": "We object."}, "Não é uma licença.", "", "pt-BR"),
+        ({"uk": "Ми проти."}, "Ми заперечуємо.", "", "uk"),
+        ({"uk": "Ми проти."}, "We object.", "", "en"),
+        ({"en": "We object."}, "反対します。", "en", "ja"),
+        ({"ja": "We object."}, "We do object.", "ja", "ja"),
+    ],
+)
+def test_file_is_matched_to_a_language_by_its_words(draft, text, exported_as, expected):
+    imported = replace(import_text(text, exported_as), source_digest=exported_as)
+    texts = {code: import_text(source, code).texts[code] for code, source in draft.items()}
+    assert match_languages(imported, texts) == [expected]
 
 
 @pytest.mark.parametrize("button", ["import", "add_image", "preview"])
