@@ -5,8 +5,9 @@ from dataclasses import replace
 
 from sqlalchemy.orm import Session
 
-from portal.core.i18n.messages import join_messages, msg, msg_plural, multilingual_message
+from portal.core.i18n.messages import LazyMessage, join_messages, msg, msg_plural, multilingual_message
 from portal.core.permissions import Permission
+from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import CorrespondenceView, IssueCorrespondence
 from portal.correspondence.escalation.suggestions import EscalationStep, suggest_escalation_steps
 from portal.letters import supplements
@@ -46,6 +47,7 @@ def list_correspondence_todos(
             message = msg_plural(
                 "%(n)s demand is past its deadline.", "%(n)s demands are past their deadlines.", overdue_count
             )
+            message = name_other_letter(status, entry.issue, message)
             yield replace(
                 build_campaign_todo(
                     status, message, endpoint, msg("View demands"), Permission.response_record
@@ -55,6 +57,25 @@ def list_correspondence_todos(
     yield from _list_rejection_todos(status, overview)
 
 
+def cite_letter(status: CampaignStatus, issue: IssueView) -> LazyMessage | str:
+    """Return a letter's reference number, with its recipient unless it is the letter of *status*."""
+    names = issue.editions[0].projection["addressee"]["names"] if issue.editions else None
+    if not names or _is_shown(status, issue):
+        return issue.reference
+    return msg("%(reference)s to %(name)s", reference=issue.reference, name=multilingual_message(names))
+
+
+def name_other_letter(status: CampaignStatus, issue: IssueView, task: LazyMessage) -> LazyMessage:
+    """Say which letter a task concerns, unless it is the letter of *status*, under which tasks appear."""
+    if _is_shown(status, issue):
+        return task
+    return msg("%(letter)s: %(task)s", letter=cite_letter(status, issue), task=task)
+
+
+def _is_shown(status: CampaignStatus, issue: IssueView) -> bool:
+    return status.issue is not None and status.issue.id == issue.id
+
+
 def _list_rejection_todos(status: CampaignStatus, overview: CorrespondenceView) -> Iterable[TodoItem]:
     """Yield a task for rejected demands, until staff follow up or move to litigation or settlement."""
     demands = [
@@ -62,6 +83,13 @@ def _list_rejection_todos(status: CampaignStatus, overview: CorrespondenceView) 
     ]
     reason = suggest_escalation_steps(status.campaign.stage, demands).get(EscalationStep.statement)
     if reason and status.issue is not None:
+        rejected = {
+            demand.last_mention.issue.id: demand.last_mention.issue
+            for demand in demands
+            if demand.assessment is Assessment.refused
+        }
+        if len(rejected) == 1:
+            reason = name_other_letter(status, rejected.popitem()[1], reason)
         yield build_campaign_todo(
             status, reason, "correspondence.steps", msg("Next steps"), Permission.response_record
         )

@@ -39,7 +39,12 @@ from portal.signoffs.requests.corrected_names import list_corrected_signers, sel
 from portal.signoffs.sign_on.models import select_pending_count
 from portal.signoffs.sign_on.name_checks import list_corrections
 from portal.signoffs.sign_on.names import select_proposal_times
-from portal.status.correspondence_todos import build_send_todo, list_correspondence_todos
+from portal.status.correspondence_todos import (
+    build_send_todo,
+    cite_letter,
+    list_correspondence_todos,
+    name_other_letter,
+)
 from portal.status.next_step import get_next_step
 from portal.status.progress import CampaignStatus, get_letter_status
 from portal.status.stages import LetterStage
@@ -248,7 +253,7 @@ def _list_other_todos(
             session, actor, campaign_id=status.campaign.id, today=today
         )
         yield from list_correspondence_todos(session, status, overview)
-        yield from _list_supplement_todos(session, actor, status)
+        yield from _list_supplement_todos(session, actor, status, overview)
 
 
 def _list_request_todos(status: CampaignStatus, count: int) -> Iterable[TodoItem]:
@@ -400,8 +405,11 @@ def _list_offline_answer_todos(session: Session, actor: Actor, round_: RoundView
         )
 
 
-def _list_supplement_todos(session: Session, actor: Actor, board: CampaignStatus) -> Iterable[TodoItem]:
+def _list_supplement_todos(
+    session: Session, actor: Actor, board: CampaignStatus, overview: CorrespondenceView
+) -> Iterable[TodoItem]:
     """Yield a task for each supplement in progress, which links to its round once it has one."""
+    issues = {entry.issue.reference: entry.issue for entry in overview.issues}
     for letter in drafting.list_letters(session, actor, campaign_id=board.campaign.id):
         if letter.supplements is None or letter.abandoned_at or letter == board.letter:
             continue
@@ -409,10 +417,10 @@ def _list_supplement_todos(session: Session, actor: Actor, board: CampaignStatus
         if status.issue is not None or find_letter_withdrawal(session, letter.id, with_reason=False):
             continue
         yield from _list_correction_todos(session, actor, status)
-        step = get_next_step(status, actor.person_id)
+        step, original = get_next_step(status, actor.person_id), issues[letter.supplements.reference]
         message = msg(
             "Supplement to %(reference)s: %(stage)s",
-            reference=letter.supplements.reference,
+            reference=cite_letter(board, original),
             stage=step.message if step and status.stage is LetterStage.approved else status.stage.label,
         )
         if (
@@ -422,7 +430,9 @@ def _list_supplement_todos(session: Session, actor: Actor, board: CampaignStatus
         ):
             continue  # Nobody signed; the "Add signers" button starts over.
         if step and actor.may(step.permission):
-            yield step if status.stage is LetterStage.signing else replace(step, message=message)
+            if status.stage is LetterStage.signing:
+                message = name_other_letter(board, original, step.message)
+            yield replace(step, message=message)
         elif status.round is not None:
             values = {"round_id": status.round.id}
             yield TodoItem(

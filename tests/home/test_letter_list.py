@@ -174,3 +174,22 @@ def test_row_of_an_issued_letter_ignores_the_recipient_of_a_discarded_one(app_an
     db.run(abandon_letter, issued.scenario.staff, letter_id=issued.start_related_letter("Vantix Ltd"))
     [row] = list_rows(client_for(app, issued.scenario.staff.person_id))
     assert issued.letter.editions[0].projection["addressee"]["names"]["en"] in row
+
+
+def test_task_for_an_earlier_letter_names_it_and_its_recipient(app_and_letter, monkeypatch):
+    app, issued = app_and_letter
+    scenario, first = issued.scenario, issued.letter
+    issued.run(
+        correspondence.record_delivery,
+        sent=ManualDelivery(channel=DeliveryChannel.post, to_text="1 Model Way", at=scenario.staff.at),
+    )
+    issued.issue_to("The Ministry", 0)
+    issued.start_supplement()
+    scenario.open("1")
+    scenario.sign(3)
+    db.run(close_round, scenario.staff, round_id=scenario.round.id)
+    monkeypatch.setattr(home, "get_association_date", lambda: date(2099, 1, 1))
+    [row] = list_rows(client_for(app, scenario.officers[0].person_id))
+    cited = re.escape(f"{first.reference} to {first.editions[0].projection['addressee']['names']['en']}")
+    assert re.search(rf"To: The Ministry.* Supplement to {cited}: .* Overdue {cited}: \d+ demand", row)
+    assert "Overdue Supplement" not in row
