@@ -32,6 +32,7 @@ from tests.support.client import submit
 from tests.support.correspondence.rows import share_file
 from tests.support.factories import configure
 from tests.support.letters.issued import is_accessible, issue_open_vote
+from tests.support.queued_mail import read_emails
 from tests.support.sessions import client_with
 from tests.support.signoffs.requests import send_request, start_code_session
 
@@ -234,3 +235,21 @@ def test_staff_record_outside_opinion_but_cannot_overrule_counsel(issued):
     assert record(staff, cleared=False).outside_counsel == ""
     with pytest.raises(Conflict, match="Only counsel"):
         record(secretary, cleared=True, outside_counsel="Quay Law")
+
+
+@pytest.mark.variation
+def test_code_for_the_mandate_page_names_no_letter(dispute):
+    link = f"/sign/{dispute.tokens['signer']}"
+    submit(dispute.app.test_client(), f"{link}/resume", on=f"{link}?next={dispute.url}/mandate", do="resend")
+    assert "verification code:" not in read_emails("signoffs/code")[-1].partition("\n")[0]
+
+
+@pytest.mark.variation
+def test_mandate_form_recalls_the_job_title_from_the_last_signature(dispute, monkeypatch):
+    signer = dispute.enter("signer")
+    titles = {dispute.scenario.member_ids[0]: "Rights Director"}
+    monkeypatch.setattr(
+        "portal.correspondence.views.escalation.get_last_job_title",
+        lambda _session, _letter_id, member_id, _person_id: titles[member_id],
+    )
+    assert 'value="Rights Director"' in signer.get(f"{dispute.url}/mandate").text

@@ -231,3 +231,11 @@ def test_same_demand_of_another_recipient_is_answered_separately(issued):
     record_reply(issued, second)
     statuses = issued.run(service.get_issue_correspondence, today=AT.date()).demands
     assert {status.assessment for status in statuses} == {Assessment.unanswered}
+
+
+def test_mandate_page_names_every_recipient_to_which_a_term_sheet_can_go(app_and_letter):
+    app, issued = app_and_letter
+    first = issued.letter.editions[0].projection["addressee"]["names"]["en"]
+    issued.issue_to(MINISTRY, 0)
+    page = client_of(app, issued.member(2)).get(f"/campaigns/{issued.scenario.campaign_id}/mandate").text
+    assert [page.count(f"<li>{name}</li>") for name in (first, MINISTRY)] == [1, 1]

@@ -26,6 +26,7 @@ from portal.letters.register.case_names import list_removed_ids
 from portal.letters.service import list_campaign_issues
 from portal.letters.views.countersign import publication_warning_of
 from portal.members.views.association import get_default_time_zone
+from portal.signoffs.answers.history import get_last_job_title
 from portal.signoffs.requests.scope import is_in_scope
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -176,10 +177,14 @@ def request_mandates(campaign_id: str) -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/mandate", Permission.mandate_give, methods=("GET", "POST"))
 def mandate(campaign_id: str) -> ResponseReturnValue:
     """Let a member give or revoke the mandate to negotiate."""
-    given_at = db.read(mandates.get_mandate_time, current_actor(), campaign_id=campaign_id)
+    actor = current_actor()
+    given_at = db.read(mandates.get_mandate_time, actor, campaign_id=campaign_id)
     # Follow the button, not the current state, so that submitting twice does not undo the change.
     is_giving = request.form.get("do") == "give" if request.method == "POST" else given_at is None
-    form = forms.MandateForm(title=current_actor().authority).bind_to(campaign_id, str(is_giving))
+    title = actor.authority
+    if actor.grant and actor.member_id and not title:
+        title = db.fetch(get_last_job_title, actor.grant.letter_id, actor.member_id, actor.person_id)
+    form = forms.MandateForm(title=title).bind_to(campaign_id, str(is_giving))
     result = submit_form(
         form,
         lambda: db.run(
@@ -200,8 +205,9 @@ def mandate(campaign_id: str) -> ResponseReturnValue:
             is_giving=is_giving,
             declaration=mandates.DECLARATION,
             wording=mandates.MANDATE_WORDING,
+            counterparties=db.fetch(mandates.list_counterparties, campaign_id),
             problems=result.problems,
-            can_pursue=is_giving and db.read(may_pursue_case, current_actor(), campaign_id),
+            can_pursue=is_giving and db.read(may_pursue_case, actor, campaign_id),
         ), result.status
     message = msg("Mandate granted.") if is_giving else msg("Mandate revoked.")
     return flash_and_redirect(message, ".mandate", campaign_id=campaign_id)

@@ -54,16 +54,20 @@ class _LiveCode(NamedTuple):
     sent_at: datetime
 
 
-def send_code(session: Session, actor: Actor, *, token: str) -> None:
+def send_code(session: Session, actor: Actor, *, token: str, names_letter: bool = True) -> None:
     """Email a code to the address that the link was sent to. The two codes before it stay valid.
 
+    Turn off *names_letter* if the code opens a page that may not concern the letter that the link leads to.
     Raises `NotFound` for an invalid link, `Forbidden` if the signer must sign in instead, and
     `RateLimitExceeded`.
     """
-    send_request_code(session, actor, request_id=links.find_unexpired_request_id(session, actor, token))
+    request_id = links.find_unexpired_request_id(session, actor, token)
+    send_request_code(session, actor, request_id=request_id, names_letter=names_letter)
 
 
-def send_request_code(session: Session, actor: Actor, *, request_id: str | None) -> None:
+def send_request_code(
+    session: Session, actor: Actor, *, request_id: str | None, names_letter: bool = True
+) -> None:
     """Like `send_code`, for a request that the caller has already identified."""
     row, stage = _lock_for_code(session, actor, request_id)
     limits = rate_limits.get_rate_limits("code-email", actor, request=row.id)
@@ -72,7 +76,7 @@ def send_request_code(session: Session, actor: Actor, *, request_id: str | None)
     context = {
         "reader": map_reader_names(session, [row.id])[row.id],
         "member": links.get_stage_names(session, stage, row.member_id),
-        "subject": dict(stage.subject),
+        **({"subject": dict(stage.subject)} if names_letter else {}),
     }
     email_code(session, actor, row, context)
 

@@ -21,7 +21,7 @@ from portal.web.forms import CodeRequiredError, wants_new_code
 @bp.app_errorhandler(CodeRequiredError)
 def _ask_for_code(error: CodeRequiredError) -> ResponseReturnValue:
     """Show the code page, which submits the interrupted form again. Email a code unless one was rejected."""
-    actor, problems = current_actor(), error.problems or _send_code()
+    actor, problems = current_actor(), error.problems or _send_code(isinstance(error.form, SignoffForm))
     link: dict[str, object] = {"subject": None, "masked_email": mask_email(get_signed_in_user().email)}
     if isinstance(answer := error.form, SignoffForm):
         page = db.read(load_signing_page, actor, source=str(answer.parts[0]))
@@ -49,12 +49,13 @@ def _ask_for_code(error: CodeRequiredError) -> ResponseReturnValue:
     return html, 422 if problems else 200
 
 
-def _send_code() -> tuple[FieldError, ...]:
+def _send_code(names_letter: bool) -> tuple[FieldError, ...]:
     """Email a code, and return what prevented that, if anything."""
     actor = current_actor()
     try:
         with db.guard_use_cases(None):  # The form counts as submitted only when its own use case commits.
-            db.run(codes.send_request_code, actor, request_id=actor.grant.request_id if actor.grant else None)
+            request_id = actor.grant.request_id if actor.grant else None
+            db.run(codes.send_request_code, actor, request_id=request_id, names_letter=names_letter)
     except PortalError as error:
         return to_form_errors(error)
     return ()

@@ -303,7 +303,7 @@ def send_code(opened: LinkView, token: str, form: CodeForm, *, resent: bool = Fa
     """Email a code, and return the page that asks for it."""
     problems: tuple[FieldError, ...] = ()
     try:
-        db.run(codes.send_code, current_actor(), token=token)
+        db.run(codes.send_code, current_actor(), token=token, names_letter="next" not in form)
     except PortalError as error:
         problems = to_form_errors(error)
     return _render_code_page(opened, token, form, problems, resent=resent)
