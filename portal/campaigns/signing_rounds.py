@@ -1,6 +1,7 @@
 """Find out whether a round depends on a campaign's settings, and which of them it has frozen."""
 
 import json
+from datetime import date, datetime
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -67,6 +68,16 @@ def map_issued_addressees(session: Session, *where: sa.ColumnElement[bool]) -> d
     for letter_id, frozen, corrected in session.execute(query):
         found[letter_id] = corrected or found.get(letter_id) or json.loads(frozen)
     return found
+
+
+def map_issue_dates(session: Session) -> dict[str, tuple[datetime, date]]:
+    """Return when each issued letter was frozen, and its author's later date or else `date.min`, by id."""
+    query = sa.select(Round.letter_id, Round.frozen_at, db.json_field(Round.frame, "later_date"))
+    return {
+        letter_id: (at, date.fromisoformat(later.strip('"')) if later else date.min)  # PostgreSQL quotes it.
+        for letter_id, at, later in session.execute(query.where(Round.frozen_at.is_not(None)))
+        if at
+    }
 
 
 def find_issued_addressee(session: Session, letter_id: str, round_id: str | None) -> Addressee | None:

@@ -3,7 +3,7 @@
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import date, datetime
 from typing import Any
 
 import sqlalchemy as sa
@@ -12,7 +12,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.campaigns.declines import list_excluded_members
 from portal.campaigns.participation import get_joined_campaign_ids
-from portal.campaigns.signing_rounds import map_issued_addressees
+from portal.campaigns.signing_rounds import map_issue_dates, map_issued_addressees
 from portal.core.actor import Actor, require_permission
 from portal.core.letter.addressee import Addressee
 from portal.core.permissions import Permission
@@ -32,7 +32,9 @@ class LetterTitle:
     title: Mapping[str, str]
     revision: int
     abandoned: bool
-    created_at: datetime | None = None
+    dated_at: datetime | None = None
+    """When it was issued, or else started."""
+    later_date: date = date.min
     is_supplement: bool = False
     addressee: Addressee | None = None
 
@@ -73,7 +75,7 @@ def list_letter_titles(session: Session, actor: Actor) -> tuple[LetterTitle, ...
     rows: list[Any] = [
         row[:-1] for row in session.execute(query) if actor.member_id not in (row.dropped or ())
     ]
-    addressees = map_issued_addressees(session)
+    addressees, dates = map_issued_addressees(session), map_issue_dates(session)
     return tuple(
         LetterTitle(
             id=letter_id,
@@ -82,7 +84,8 @@ def list_letter_titles(session: Session, actor: Actor) -> tuple[LetterTitle, ...
             title=json.loads(text) if text else brief["title"],
             revision=revision or 0,
             abandoned=abandoned_at is not None,
-            created_at=created,
+            dated_at=dates[letter_id][0] if letter_id in dates else created,
+            later_date=dates[letter_id][1] if letter_id in dates else date.min,
             is_supplement=bool(supplements),
             addressee=addressees.get(letter_id),
         )

@@ -122,6 +122,13 @@ def test_later_date_is_sealed_and_offered_for_publication(dated):
 
 
 @pytest.mark.variation
+@pytest.mark.parametrize("dated", [date(2099, 1, 20)], indirect=True)
+def test_letter_is_offered_for_copying_under_its_printed_date(dated):
+    app, issued = dated
+    assert " · 20 Jan 2099</option>" in client_of(app, issued.scenario.staff).get("/letters/new").text
+
+
+@pytest.mark.variation
 @pytest.mark.parametrize("dated", [date(2020, 1, 20)], indirect=True)
 def test_date_that_has_passed_at_issue_is_not_printed(dated):
     assert "later_date" not in dated[1].run(letters.get_issue).editions[0].projection

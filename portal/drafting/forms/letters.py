@@ -86,10 +86,11 @@ def list_language_choices(current: Iterable[str] = ()) -> list[tuple[str, str]]:
 
 def _label_copy(letter: search.LetterTitle, recipient: Mapping[str, str]) -> str:
     language, style = current_language(), get_date_style()
+    day = letter.dated_at and max(to_local_time(letter.dated_at, style).date(), letter.later_date)
     parts = (
         get_localized_text(letter.title, language),
         get_localized_text(letter.addressee["names"] if letter.addressee else recipient, language),
-        format_day(to_local_time(letter.created_at, style).date(), style) if letter.created_at else "",
+        format_day(day, style) if day else "",
         "" if letter.revision else msg("Draft").render(language),
     )
     return " · ".join(filter(None, parts))
