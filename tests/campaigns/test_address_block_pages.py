@@ -31,7 +31,10 @@ def test_settings_show_a_replaced_block_before_saving_it(app, addressed):
     page = staff.get(path)
     for office in ("総務部", "法務部"):  # A further change is shown again.
         page = staff.post(path, data=read_fields(page) | {"office_ja": office})
-        assert f'<b>Japanese</b></small><br><span lang="ja">港湾局<br>{office} 御中<br>' in page.text
+        assert (
+            f'<b>In the Japanese text:</b></small><br><span lang="ja">港湾局<br>{office} 御中<br>'
+            in page.text
+        )
         assert load_blocks() == BLOCKS
     assert staff.post(path, data=read_fields(page)).status_code == 303
     assert load_blocks()["en"] == BLOCKS["en"]
@@ -44,4 +47,5 @@ def test_signer_sees_each_languages_block_and_copies(app, addressed):
     page = signer.get(f"/rounds/{view.id}", follow_redirects=True).text
     for code, name in (("en", "English"), ("ja", "Japanese")):
         for lines in (list_block_lines(ADDRESSEE, code), BLOCKS[code]["cc"]):
-            assert f'<b>{name}</b></small><br><span lang="{code}">{"<br>".join(lines)}</span>' in page
+            label = f"<small><b>In the {name} text:</b></small>"
+            assert f'{label}<br><span lang="{code}">{"<br>".join(lines)}</span>' in page

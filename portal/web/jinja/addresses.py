@@ -6,6 +6,7 @@ from typing import Final
 
 from markupsafe import Markup
 
+from portal.core.i18n.messages import msg
 from portal.core.letter import address_blocks
 from portal.core.letter.addressee import Addressee
 from portal.web.context import current_language
@@ -26,7 +27,8 @@ def _format_versions(
     for lines, codes in filter(all, versions.items()):
         text = Markup('<span lang="{}">{}</span>').format(codes[0], Markup("<br>").join(lines))
         if len(versions) > 1:
-            label = join_localized(map(get_localized_language_name, codes))
+            names = join_localized(map(get_localized_language_name, codes))
+            label = msg("In the %(language)s text:", language=names).render(current_language())
             text = Markup("<small><b>{}</b></small><br>{}").format(label, text)
         parts.append(text)
     return Markup("<br>").join(parts)
