@@ -89,6 +89,23 @@ def test_quotation_does_not_announce_text_that_is_left_out(source, expected):
     assert quote(letter.as_json()) == expected
 
 
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("source", "expected"),
+    [
+        ("Fees rose.|We ask that you:|1. Cut them.\n2. Repay us.|We reserve all rights.", "“Fees rose.”"),
+        ("Fees rose.|## Requests|1. Cut them.|## Next|We would welcome an early reply.", "“Fees rose.”"),
+        (
+            "料金が倍になりました。|記|1. 撤回すること|早期のご回答をお待ちしております。",
+            "“料金が倍になりました。”",
+        ),
+    ],
+)
+def test_paragraphs_after_the_demands_are_not_quoted(source, expected):
+    letter = import_text(source.replace("|", "\n\n"), markdown=True).to_document("Fees")
+    assert quote(letter.as_json()) == expected
+
+
 @pytest.mark.parametrize(
     "head",
     [

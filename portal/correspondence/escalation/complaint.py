@@ -82,6 +82,12 @@ def _list_paragraphs(sections: Sequence[Section], subject: str, *, with_law: boo
     has_facts = any(section.id == "facts" for section in sections)
     kinds = {BlockKind.paragraph, BlockKind.item, BlockKind.quote} if has_facts else {BlockKind.paragraph}
     head = map_head_blocks(sections)
+    demands = [
+        (number, index)
+        for number, section in enumerate(sections)
+        for index, block in enumerate(section.blocks)
+        if block.number and not has_facts  # An import reads demands as a numbered list.
+    ]
     paragraphs: dict[tuple[int, int], str] = {}
     for number, section in enumerate(sections):
         if has_facts and not with_law and section.id.startswith(_LEGAL_SECTIONS):
@@ -89,7 +95,8 @@ def _list_paragraphs(sections: Sequence[Section], subject: str, *, with_law: boo
         for index, block in enumerate(
             section.blocks[: _SHORT_EXTRACT.get(section.id, 0) if has_facts else None]
         ):
-            if not number and block in head:
+            is_ending = demands and (number, index) > demands[-1]  # Such as "We reserve all rights."
+            if is_ending or (not number and block in head):
                 continue
             text = _ASIDES.sub("", _GREETING.sub("", to_plain_text(block.text).replace("\n", " ")))
             has_room = has_facts or len(paragraphs) < _OPENING_PARAGRAPHS
