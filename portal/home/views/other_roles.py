@@ -29,6 +29,7 @@ class OtherRoleTask:
     label: LazyMessage
     url: str
     seat_id: str | None
+    recipient: Mapping[str, str] | None = None
 
 
 def list_other_role_tasks() -> list[OtherRoleTask]:
@@ -74,6 +75,7 @@ def _iter_company_tasks(
                 task.label,
                 _build_url(task.link.endpoint, task.link.arguments),
                 seat_id,
+                row.recipient,
             )
 
 
@@ -88,6 +90,7 @@ def _iter_officer_tasks(session: Session, actor: Actor, seat_id: str | None) -> 
                     task.label,
                     _build_url(task.endpoint, {**task.values, COMPANY_PARAMETER: ""}),
                     seat_id,
+                    row.status.campaign.addressee["names"],
                 )
 
 

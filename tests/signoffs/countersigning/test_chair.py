@@ -147,6 +147,7 @@ def test_each_role_shows_the_others_task_only_if_the_session_may_act_for_it(app,
     assert "Waiting for you" not in officer.get("/").text, "no invitation has proved this address"
     signer = client_for(app, *add_seat(office, Role.signatory, office.members["Acme, Inc."]))
     assert officer.get("/").text.count("Waiting for you at") == 1
+    assert Tab(officer, officer.get("/")).html.xpath("//p[contains(., 'Waiting for')][contains(., 'To: ')]")
     LinkVisitor(app, "orla@boyne.example").sign()
     db.run(
         close_round,
