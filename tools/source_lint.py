@@ -26,6 +26,8 @@ _TEST_IMPORT: Final = re.compile(r"(?m)^ *((?:lazy )?(?:from|import) tests\b[^(\
 _TABLE_CLASS: Final = re.compile(r"(?m)^class (\w+)\(.*\bBase\b")
 _TABLE_IMPORT_EXCEPTIONS: Final = {
     "campaigns": {
+        "Amendment",
+        "Correction",
         "Countersignature",
         "Countersigning",
         "Letter",

@@ -1,7 +1,7 @@
 """Show an officer who also signs for a company what awaits them in the role that they are not using."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import KW_ONLY, dataclass, replace
 from typing import Any
 
 from flask import url_for
@@ -28,6 +28,7 @@ class OtherRoleTask:
     company: Mapping[str, str] | None
     label: LazyMessage
     url: str
+    _: KW_ONLY
     seat_id: str | None
     recipient: Mapping[str, str] | None = None
 
@@ -74,8 +75,8 @@ def _iter_company_tasks(
                 row.company,
                 task.label,
                 _build_url(task.link.endpoint, task.link.arguments),
-                seat_id,
-                row.recipient,
+                seat_id=seat_id,
+                recipient=row.recipient,
             )
 
 
@@ -89,8 +90,8 @@ def _iter_officer_tasks(session: Session, actor: Actor, seat_id: str | None) -> 
                     None,
                     task.label,
                     _build_url(task.endpoint, {**task.values, COMPANY_PARAMETER: ""}),
-                    seat_id,
-                    row.status.campaign.addressee["names"],
+                    seat_id=seat_id,
+                    recipient=row.status.campaign.addressee["names"],
                 )
 
 
