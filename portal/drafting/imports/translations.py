@@ -1,9 +1,10 @@
 """Combine a letter with its translation. No I/O."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
-from portal.document.blocks import list_entries
+from portal.document.blocks import Entry, build_sections, list_entries
+from portal.document.document import Block, BlockKind
 from portal.document.inline import to_plain_text
 from portal.document.plain_text import ParsedText
 from portal.drafting.imports.conventions import ORGANIZATION
@@ -23,6 +24,40 @@ def add_translation(original: ImportedLetter, translation: ImportedLetter) -> Im
         signatories=original.signatories or translation.signatories,
         images={**original.images, **translation.images},
     )
+
+
+def match_demands(translation: ParsedText, original: ParsedText) -> ParsedText:
+    """Turn the list that translates *original*'s demands into demands with the same deadlines.
+
+    Numbered lists of that length are paired in order. Nothing changes unless both texts have equally many,
+    or if *translation* has its own demands.
+    """
+    demands = [b for section in original.sections for b in section.blocks if b.kind is BlockKind.demand]
+    entries = list_entries(translation.sections)
+    sources, targets = (
+        _find_lists(found, len(demands)) for found in (list_entries(original.sections), entries)
+    )
+    has_own = any(isinstance(entry, Block) and entry.kind is BlockKind.demand for entry in entries)
+    if not demands or has_own or len(sources) != len(targets):
+        return translation
+    for source, target in zip(sources, targets, strict=True):
+        for block, index in zip(source.values(), target, strict=True):
+            if block.kind is BlockKind.demand:
+                entries[index] = replace(block, id="", text=entries[index].text)
+    return replace(translation, sections=build_sections(entries))
+
+
+def _find_lists(entries: Sequence[Entry], length: int) -> list[dict[int, Block]]:
+    """Return the outermost numbered lists that have *length* items, each by its index in *entries*."""
+    lists: list[dict[int, Block]] = []
+    expected = None
+    for index, entry in enumerate(entries):
+        if isinstance(entry, Block) and entry.number and not entry.level:
+            if (entry.kind, entry.number) != expected:
+                lists.append({})
+            lists[-1][index] = entry
+            expected = entry.kind, entry.number + 1
+    return [items for items in lists if len(items) == length]
 
 
 def match_languages(imported: ImportedLetter, draft: Mapping[str, ParsedText]) -> list[str]:

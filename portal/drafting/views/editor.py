@@ -42,7 +42,7 @@ from portal.drafting.imports.service import (
     set_subject,
 )
 from portal.drafting.imports.spacing import join_recipient_lines
-from portal.drafting.imports.translations import match_languages
+from portal.drafting.imports.translations import match_demands, match_languages
 from portal.drafting.imports.typed_lists import read_typed_lists
 from portal.drafting.prosemirror import sections_to_json
 from portal.drafting.service import LetterView
@@ -277,6 +277,9 @@ def _import_into_form(view: LetterView, form: Any, imported: ImportedLetter) -> 
         imported, base = upload.track(view, form, is_copy=request.form["import"] == "keep")
     else:
         imported = form.import_recipient(imported, read_file_boxes(imported, list(texts), view.brief))
+    if not base and view.prevails not in texts:
+        prevailing = plain_text.SourceParser(form[f"text_{view.prevails}"].data or "").text
+        texts = {code: match_demands(text, prevailing) for code, text in texts.items()}
     for (code, text), exported_as in zip(texts.items(), imported.texts, strict=True):
         field = form[f"text_{code}"]
         current = plain_text.SourceParser(field.data or "").text

@@ -3,7 +3,7 @@
 import io
 import re
 from dataclasses import replace
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 
 import pytest
 from flask import Flask
@@ -11,9 +11,10 @@ from flask import Flask
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
+from portal.document.blocks import list_entries
 from portal.drafting import working_copy
 from portal.drafting.imports.reader import import_text
-from portal.drafting.imports.translations import match_languages
+from portal.drafting.imports.translations import match_demands, match_languages
 from portal.identity.people.service import create_person
 from portal.web.form_recovery import capture_form
 from tests.support.actors import make_actor
@@ -272,6 +273,42 @@ def test_file_is_matched_to_a_language_by_its_words(draft, text, exported_as, ex
     imported = replace(import_text(text, exported_as), source_digest=exported_as)
     texts = {code: import_text(source, code).texts[code] for code, source in draft.items()}
     assert match_languages(imported, texts) == [expected]
+
+
+@pytest.mark.variation
+def test_uploaded_translation_keeps_the_deadlines_of_the_demands(app, scenario):
+    draft = SharedDraft(app, scenario).start("We ask:", "1. Stop. [by 2099-05-10]\n2. Reply.")
+    url = f"{draft.path}/edit"
+    draft.staff.post(url, data=get_form_fields(draft.staff.get(url).text) | {"translation": "ja"})
+    text = "次のとおり求めます。\n\n1. 中止すること。\n2. 回答すること。"
+    draft.staff.post(url, data=get_form_fields(draft.upload(text.encode(), name="letter.txt").text))
+    document = db.read(working_copy.parse_working_copy, scenario.staff, letter_id=draft.id)
+    assert [(block.text, block.deadline) for block in document.demands("ja")] == [
+        ("中止すること。", date(2099, 5, 10)),
+        ("回答すること。", None),
+    ]
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("facts", "translation", "expected"),
+    [
+        ("", "1. A\n   - a\n2. B", {"A": 10, "B": 11}),
+        ("", "1. X\n2. Y\n3. Z\n\nSo:\n\n1. A\n2. B", {"A": 10, "B": 11}),
+        ("1. One\n2. Two", "1. X\n2. Y\n\nSo:\n\n1. A\n2. B", {"A": 10, "B": 11}),
+        ("", "1. X\n2. Y\n\nSo:\n\n1. A\n2. B", {}),
+        ("", "1. A\n2. B\n3. C", {}),
+        ("", "1. A [by 2099-05-20]\n2. B", {"A": 20}),
+    ],
+)
+def test_only_the_list_that_matches_the_demands_gets_their_deadlines(facts, translation, expected):
+    original = f"{facts}\n\nWe ask:\n\n1. Stop. [by 2099-05-10]\n2. Reply. [by 2099-05-11]"
+    texts = (
+        import_text(f"# Fees\n\nWe object.\n\n{text}", "en", markdown=True).texts["en"]
+        for text in (translation, original)
+    )
+    blocks = list_entries(match_demands(*texts).sections)
+    assert {block.text: block.deadline.day for block in blocks if block.deadline} == expected
 
 
 @pytest.mark.parametrize("button", ["import", "add_image", "preview"])
