@@ -112,7 +112,7 @@ def test_letter_imported_from_word_is_sealed_with_every_word_in_order(tmp_path, 
 @pytest.mark.parametrize(
     ("text", "recipient", "subject", "notice"),
     [
-        (FINISHED, {"en": "Canal Authority"}, "Towpath closures", "Removed: Old date: “4 May 2026”"),
+        (FINISHED, {"en": "Canal Authority"}, "Towpath closures", "Removed: Typed date: “4 May 2026”"),
         (
             "Dear Sir,\n\nWait.",
             {"en": "Ministry of Examples"},

@@ -50,7 +50,7 @@ PART_LABELS: Final[Mapping[Part, LazyMessage]] = {
     Part.enclosure: msg("Enclosure or postscript"),
     Part.copy: msg("Copy recipient"),
     Part.appendix: msg("Appendix"),
-    Part.date: msg("Old date"),
+    Part.date: msg("Typed date"),
     Part.letterhead: msg("Letterhead or sender"),
     Part.delivery: msg("Delivery method"),
     Part.signature: msg("Typed signature"),
