@@ -177,7 +177,7 @@ def declare_authority(
         return
     row.title, row.declared_at = _parse_title(title), actor.at
     session.flush()
-    if get_code_request_id(actor.factors) is None:  # An account stands in for the code.
+    if get_code_request_id(actor.factors) is None:  # An account needs no code.
         join_by_code(session, actor, row.email)
     log.append(session, actor, "signoffs:authority:declared", row.id, {})
 
