@@ -162,6 +162,8 @@ def test_statement_is_sent_in_its_only_edition(tmp_path, sqlite_database, make_s
     )
     assert office.client.get(f"/issues/{office.letter.id}/responses/new").status_code == 409
     relay.stop()
+    office.issued.run(letters.withdraw_issue, reason="Settled.")
+    assert "is no longer in effect" in office.read(office.path)
 
 
 def test_draft_has_us_date_and_shortened_subject(office, monkeypatch):
@@ -343,6 +345,18 @@ def test_supplement_is_attached_and_withdrawal_stops_queued_and_new_emails(offic
     for issue in (office.letter, supplement):
         with pytest.raises(Conflict, match=f"{office.letter.reference} is no longer in effect"):
             office.send("fourth@firm.example", issue_id=issue.id)
+
+
+@pytest.mark.integration
+def test_old_tab_of_a_withdrawn_letter_leads_to_correspondence_with_the_typed_note(office):
+    entries = office.open_form() | {"to": TO, "note": "We look forward to Tuesday."}
+    office.issued.run(letters.withdraw_issue, reason="Settled.")
+    opened, posted = office.client.get(office.path), office.client.post(office.path, data=entries)
+    for response in (opened, posted):
+        assert (response.status_code, "<h1>Correspondence</h1>" in response.text) == (409, True)
+        assert f"{office.letter.reference} is no longer in effect." in response.text
+    assert entries["note"] in posted.text
+    assert office.states() == []
 
 
 @pytest.mark.integration

@@ -4,6 +4,7 @@ Every contact with the recipient is under Correspondence, because an association
 writes. Nobody would look for those notes, or a response, under a Delivery tab that appears only after issue.
 """
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -14,7 +15,7 @@ from flask_babel import gettext
 from portal import db
 from portal.campaigns.service import get_campaign
 from portal.campaigns.views import is_hidden_from_members
-from portal.core.errors import Conflict, ValidationError
+from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.correspondence import case_demands, chronology, entries, file_sharing, forms, service, text_review
@@ -44,11 +45,17 @@ from portal.web.responses import flash_and_redirect
 @route(bp, "/campaigns/<campaign_id>/correspondence", Permission.correspondence_read)
 def index(campaign_id: str) -> ResponseReturnValue:
     """Show a campaign's letters, deliveries, demands, chronology and inquiries."""
+    return render_case_page(campaign_id)
+
+
+def render_case_page(campaign_id: str, problems: Sequence[FieldError] = ()) -> str:
+    """Render Correspondence, with the *problems* of an action whose own page is no longer available."""
     actor, zone = current_actor(), get_default_time_zone()
     case = db.read(chronology.get_chronology, actor, campaign_id=campaign_id, zone=zone)
     campaign = db.read(get_campaign, actor, campaign_id)
     return render_template(
         "correspondence/index.html",
+        problems=problems,
         case=case,
         view=case.view,
         list_repeatable=case_demands.list_repeatable,

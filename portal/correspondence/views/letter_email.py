@@ -10,15 +10,14 @@ from wtforms import Field
 
 from portal import db
 from portal.audit.views import get_recoveries
-from portal.core.errors import ValidationError
+from portal.core.errors import Conflict, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.correspondence import email_draft, forms, letter_email, validators
+from portal.correspondence import email_draft, forms, letter_email, service, validators
 from portal.correspondence.cover_note import carry_note_edits
 from portal.correspondence.edition_files import EditionFile
-from portal.correspondence.views.base import (
-    bp,
-)
+from portal.correspondence.views.base import bp
+from portal.correspondence.views.chronology import render_case_page
 from portal.letters.current_copy import render_copy
 from portal.letters.record.schema import EditionKind
 from portal.letters.views.installation import current_installation
@@ -26,6 +25,7 @@ from portal.notifications import mailer
 from portal.notifications.views import lacks_mail_server
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.form_errors import to_form_errors
 from portal.web.forms import FormRedisplay, submit_form
 from portal.web.responses import flash_and_redirect, make_download_response
 from portal.web.unsent_forms import load_form, store_form
@@ -41,14 +41,19 @@ def send(issue_id: str) -> ResponseReturnValue:
     actor, installation = current_actor(), current_installation().current()
     edition = request.args.get("edition", type=_parse_edition)
     again = "again" in request.args
-    draft = db.read(
-        email_draft.build_draft,
-        actor,
-        issue_id=issue_id,
-        installation=installation,
-        edition=edition,
-        again=again,
-    )
+    try:
+        draft = db.read(
+            email_draft.build_draft,
+            actor,
+            issue_id=issue_id,
+            installation=installation,
+            edition=edition,
+            again=again,
+        )
+    except Conflict as error:
+        forms.LetterEmailForm()  # The page shows what was typed under this form's labels.
+        issue = db.read(service.get_correspondence_issue, actor, issue_id=issue_id, for_delivery=True)
+        return render_case_page(issue.campaign_id, to_form_errors(error)), error.status
     if "copy" in request.args:
         data, name = render_copy(draft.copy.current_copy, installation.files.get)
         return make_download_response(data, name, "application/pdf")
