@@ -204,7 +204,10 @@ _OUT_OF_SCOPE_PATHS = re.compile(
     r"^/(account|api|association|settings|members|people|clauses|help|log|inbox|mail|verify|sign-in)"
     r"|^/(calendar|work/|work$|static)|/brief|/heard"
 )
-_OUT_OF_SCOPE_LABELS = re.compile(r"^(New letter|Send your first|Sign in|Upload edited Word|Export data)")
+_OUT_OF_SCOPE_LABELS = re.compile(
+    r"^(New letter|Send your first|Sign in|Upload edited Word|Export data|Accept as a different organisation)"
+)
+"""The last would give two companies one name, and the checks know a company only by its name."""
 _FINAL_LABELS = re.compile(
     r"^(Abandon|Cancel|End|Withdraw|Stop taking part|Void|Send back|Request changes|Do not proceed)"
 )

@@ -4,6 +4,7 @@ import re
 from datetime import timedelta
 
 import pytest
+import sqlalchemy as sa
 
 from portal import db
 from portal.api.v1 import sign_on as api
@@ -12,6 +13,7 @@ from portal.core.errors import Conflict
 from portal.letters.issuance.service import countersign_and_issue
 from portal.sending.sign_on import review
 from portal.signoffs.answers.company_names import store_signed_name
+from portal.signoffs.models import Signoff
 from portal.signoffs.rounds import reminders
 from portal.signoffs.sign_on.announcements import announce_requests
 from tests.support.arguments import countersigning_arguments
@@ -57,6 +59,16 @@ def test_request_that_could_reveal_a_withheld_name_needs_a_decision(desk, state,
     assert desk.queue.requests[0].can_be_distinct
     body = api.SignOnAcceptance(request_ids=ids, are_distinct=True)
     assert desk.run(api.accept_sign_on_requests, body=body).decided == ids
+
+
+def test_supporter_with_a_members_name_leaves_the_members_answer_alone(desk):
+    desk.answer_for_acme(*desk.ask("Acme, Inc."))
+    ids = desk.ask("Acme, Inc.", naming="unnamed", **PAT)
+    assert desk.run(review.accept_requests, request_ids=ids, are_distinct=True).decided == ids
+    query = sa.select(Signoff.member_id, Signoff.consents)
+    answers = db.fetch(lambda session: session.execute(query).all())
+    naming = [(member_id == desk.office.members["Acme, Inc."], one["naming"]) for member_id, one in answers]
+    assert sorted(naming) == [(False, "unnamed"), (True, "public")]
 
 
 def test_members_answer_needs_a_decision_on_the_withheld_request(desk):
