@@ -19,7 +19,7 @@ from wtforms import BooleanField, HiddenField, SelectField
 
 from portal.core.i18n.messages import msg
 from portal.web.context import SAFE_METHODS, current_language
-from portal.web.forms import SEAT_FIELD, find_form_field
+from portal.web.forms import SEAT_FIELD, clean_input, find_form_field
 from portal.web.kept_files import KEPT_FIELD, keep_all_files
 from portal.web.parameters import validate_local_path
 
@@ -96,7 +96,7 @@ class SavedForm:
             (name, _read_editor_text(values.get(f"{name}_document")) or value) for name, value in self.fields
         )
         filled = (
-            _format_field(name, value)
+            _format_field(name, clean_input(value))
             for name, value in typed
             if value.strip()
             and not (

@@ -50,7 +50,7 @@ _CONTROL = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]")
 """Unicode category Cc, except tab, line feed and carriage return."""
 
 
-def _clean_input(value: Any) -> Any:
+def clean_input(value: Any) -> Any:
     """Convert a browser's CR LF to LF, and remove control characters.
 
     PostgreSQL cannot store NUL, and no name contains control characters.
@@ -107,7 +107,7 @@ def _drop_rejected(uploads: list[FileStorage], messages: set[str], lost_name: st
 
 
 class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
-    """The base form: adds the CSRF token and the seat field, and cleans text with `_clean_input`."""
+    """The base form: adds the CSRF token and the seat field, and cleans text with `clean_input`."""
 
     problems: tuple[errors.FieldError, ...] = ()
     """The errors to show above the form, set by `catch_errors`."""
@@ -152,7 +152,7 @@ class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
             if issubclass(unbound.field_class, CSRFTokenField):
                 return unbound.bind(form=form, **{**options, "widget": _TokenAndSeat()})
             filters = unbound.kwargs.get("filters", [])
-            filters = [*filters, _clean_input] if unbound.field_class is not PasswordField else filters
+            filters = [*filters, clean_input] if unbound.field_class is not PasswordField else filters
             return unbound.bind(form=form, **{**options, **({"filters": filters} if filters else {})})
 
     def __init__(self, *args: Any, **kw: Any) -> None:

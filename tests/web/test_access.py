@@ -5,7 +5,7 @@ import pytest
 from portal.core.errors import PortalError, StaleDataError
 from portal.core.i18n.messages import msg
 from portal.web import responses
-from portal.web.forms import _clean_input
+from portal.web.forms import clean_input
 from portal.web.parameters import validate_local_path
 from tests.support.sessions import AccountBrowser
 
@@ -37,8 +37,8 @@ def test_redirect_target_must_be_local_path(target, allowed):
 
 @pytest.mark.asvs("1.3.3")
 def test_control_characters_are_stripped_from_input():
-    assert _clean_input("髙橋\x00\x07 a\tb\r\nc\x1b[0m") == "髙橋 a\tb\nc[0m"
-    assert _clean_input(7) == 7
+    assert clean_input("髙橋\x00\x07 a\tb\r\nc\x1b[0m") == "髙橋 a\tb\nc[0m"
+    assert clean_input(7) == 7
 
 
 @pytest.fixture

@@ -100,7 +100,9 @@ def test_nul_in_form_is_rejected(app):
     client = app.test_client()
     for fields in ({"email": "a\x00@b.example"}, {"a\x00": "b"}):
         assert client.post("/sign-in", data=fields).status_code == 400
-        assert "This form has expired" not in client.post("/sign-in", data=fields).text
+        text = client.post("/sign-in", data=fields).text
+        assert "This form has expired" not in text
+        assert "\x00" not in text
 
 
 @pytest.mark.parametrize("path", ["/log?before=" + HUGE, "/log?before=-1", "/log?before=x", "/log?before=0"])
