@@ -8,8 +8,10 @@ import pytest
 from flask import Flask
 
 from portal import db
+from portal.audit import log
 from portal.notifications import mailer
 from tests.application.demo_site import Installation, Persona, hash_tables, install, list_users, sign_in
+from tests.support.actors import system_now
 from tests.support.app import create_test_app, prepare_for_tests
 from tests.support.crawl import CrawlResult, crawl, list_parameterless_urls
 
@@ -73,6 +75,8 @@ def crawl_as(demo: Installation, personas: Mapping[str, Persona]) -> Callable[[s
     def crawl_once(name: str) -> CrawlResult:
         if name not in demo.crawls:
             client = sign_in(demo.app, personas[name])
+            # Otherwise a receipt's download would sign the checkpoint that a worker signs within seconds.
+            db.run(log.sign_checkpoint, system_now(), key=demo.app.extensions["rensho-installation"].log_key)
             before = hash_tables(demo.database)
             result = demo.crawls[name] = crawl(client, ["/", *list_parameterless_urls(demo.app)])
             result.changed = [
