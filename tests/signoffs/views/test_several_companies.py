@@ -229,6 +229,8 @@ def test_link_explains_its_button_and_shows_no_deadline_after_an_early_close(gro
         page = group.open(n)
         assert "If your company answered" in page.text
         assert not page.html.xpath(deadline)
+        assert not page.html.xpath("//form//form")
+    assert "Check your email" in page.press("View exhibits").text
 
 
 def sign_out(group):
