@@ -211,6 +211,7 @@ class ValidatingClient(FlaskClient):
         if (
             response.mimetype == "text/html"
             and (tiers.SOAK or tiers.SHORT_SOAK or not response.is_streamed)
+            and self.application.config.get("WTF_CSRF_ENABLED", True)  # Otherwise its forms lack tokens.
             and not response.content_encoding
             and response.data
             and response.status_code not in {301, 302, 303, 307, 308}
