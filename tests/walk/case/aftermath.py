@@ -30,7 +30,7 @@ def add_supplement(case: Case) -> Stage:
     unasked = parts.wavering if case.options.has("late") else parts.newcomer
     lines = _list_signers(case, parts.replaced, unasked, parts.successor)
     status = yield from signing.send(case, goals.SUPPLEMENT, case.status, lines=lines)
-    yield from _change_signer(case, parts.replaced, status)
+    yield from case.change_signer(parts.replaced, status)
     tab = yield from case.enter(parts.wavering, by_oldest_link=True)
     yield from case.pursue(tab, goals.SIGN, naming=case.consents[parts.wavering][0])
     old_tab = yield from case.open(case.secretary, status)
@@ -65,14 +65,6 @@ def _record_late_answer(case: Case, company: str) -> Stage:
 def _seal_supplement(case: Case, status: Offer) -> Stage:
     yield from signing.seal(case, status, phrases=describe_address(case))
     case.sealed_signatories |= case.signatories
-
-
-def _change_signer(case: Case, company: str, status: Offer) -> Stage:
-    tab = yield from case.open(case.secretary, status)
-    member_id = case.member_paths[company].rpartition("/")[2]
-    yield from case.manage(
-        goals.CHANGE_SIGNER, tab.page.find_link(f"//a[contains(@href, '/signers/{member_id}')]")
-    )
 
 
 def add_second_supplement(case: Case) -> Stage:

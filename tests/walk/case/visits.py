@@ -165,6 +165,12 @@ class Case(Actors):
         tab = yield from self.open(self.secretary, link)
         return (yield from self.pursue(tab, goal, **presets))
 
+    def change_signer(self, company: str, status: Offer, **presets: Preset) -> Visit:
+        tab = yield from self.open(self.secretary, status)
+        member_id = self.member_paths[company].rpartition("/")[2]
+        link = tab.page.find_link(f"//a[contains(@href, '/signers/{member_id}')]")
+        return (yield from self.manage(goals.CHANGE_SIGNER, link, **presets))
+
     def enter(self, company: str, *, by_oldest_link: bool = False) -> Visit:
         """Follow any of the personal links that the company's signer was sent about the newest case."""
         signer = self.find_signer(company)
@@ -181,6 +187,10 @@ class Case(Actors):
         tab = yield from self.open(signer, *(links[0] if by_oldest_link else self.random.choice(links)))
         if tab.page.find_offer("^Email me a new link"):  # Its invitation has lapsed.
             yield from self.press(tab, "^Email me a new link")
+            tab = yield from self.open(signer, signer.inbox[-1].links[0], signer.inbox[-1])
+        elif "signoffs/sign_expired.html" in tab.page.templates and not signer.has_account:
+            # At Strict, only staff can replace an invitation that a recovery has revoked.
+            yield from self.change_signer(company, self.status, name=signer.name, email=signer.email)
             tab = yield from self.open(signer, signer.inbox[-1].links[0], signer.inbox[-1])
         if tab.page.find_offer(_TO_ACCOUNT):
             signer.has_account = True
