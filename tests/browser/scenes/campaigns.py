@@ -71,7 +71,7 @@ def show_invalid_uploads(director: Director) -> None:
         check_navigation(walker, reread.click, f"{works}/preview two columns alike")
         walker.page.goto(f"{site.url}{works}/preview")
         # The rows with errors keep the list a draft.
-        button = walker.page.locator("#import button[formaction$='/works/confirm']")
+        button = walker.page.locator("#import button[formaction$='/works/confirm']:not([value=discard])")
         check_navigation(walker, button.click, f"{works} with works")
         for page in (
             "rows/1",
