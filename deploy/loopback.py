@@ -269,7 +269,8 @@ class Topology:
             input=given and given.encode(),
         )
 
-    def _sql(self, statement: str) -> str:
+    def sql(self, statement: str) -> str:
+        """Run a statement as PostgreSQL's superuser, and return its output."""
         command = [find_program("psql"), "-U", "postgres", "-AtXc", statement, "postgres"]
         result = subprocess.run(command, check=True, stdout=subprocess.PIPE, env=self._database_environment)  # noqa: S603 - fixed command
         return result.stdout.decode().strip()
@@ -298,7 +299,7 @@ class Topology:
         self._run("primary", command, env=self._database_environment, cwd=self.folder, user=self.owner)
         self._await_database("primary")
         self._postgres("sh", given=_read_deploy_file("primary.sh"), PGDATA=str(folders["primary"]))
-        self._sql("SELECT pg_reload_conf()")  # The image restarts the server here.
+        self.sql("SELECT pg_reload_conf()")  # The image restarts the server here.
         if self.database == "pair":
             self.start_standby()
 
@@ -309,7 +310,7 @@ class Topology:
         env = self._database_environment | {"PGDATA": str(folder)}
         self._run("standby", [*command, *self._options("standby")], env=env, cwd=self.folder, user=self.owner)
         self._await_database("standby")
-        wait_until("the standby", lambda: self._sql("SELECT sync_state FROM pg_stat_replication") == "sync")
+        wait_until("the standby", lambda: self.sql("SELECT sync_state FROM pg_stat_replication") == "sync")
 
     def _make_nodes(self) -> None:
         self.portal("init")

@@ -65,6 +65,9 @@ def run_full_disk(database: str, times: int) -> tuple[int, AcknowledgedWork, Wor
             users.await_everybody()
             read, processes = users.reader(), topology.living()
             for _ in range(times):
+                if database == "postgres":
+                    # PostgreSQL stops if it cannot create a file for its write-ahead log, so start one now.
+                    topology.sql("SELECT pg_switch_wal(); CHECKPOINT")
                 with fill_disk(disk):
                     users.issue_the_rest()
                     rejected += users.await_refusals("storage is full")
