@@ -66,17 +66,7 @@ def send(issue_id: str) -> ResponseReturnValue:
     form = forms.LetterEmailForm(data=_load_entries(key, draft))
     form.to.flags.required = not draft.earlier  # Afterwards, a copy can go alone.
     form.exhibits.choices = [(number, _label_file(file)) for number, file in draft.main.attachable.items()]
-    email = letter_email.LetterEmail(
-        to=[form.to.data or ""],
-        cc=[form.cc.data or ""],
-        subject=form.subject.data,
-        note=_read_note(form.note, form.default_note, form.to),
-        edition=edition,
-        exhibits=form.exhibits.data or (),
-        copy_note=_read_note(form.copy_note, form.default_copy_note, form.cc),
-        new_readers=form.new_readers.data or (),
-        accept_withheld=form.accept_withheld.data,
-    )
+    email = _read_email(form, edition)
     result = submit_form(
         form,
         lambda: db.run(
@@ -91,18 +81,7 @@ def send(issue_id: str) -> ResponseReturnValue:
     )
     if isinstance(result, FormRedisplay):
         _update_form(form, draft)
-        mail = mailer.refresh_mailer()
-        page = render_template(
-            "correspondence/send.html",
-            draft=draft,
-            form=form,
-            problems=result.problems,
-            mail=mail,
-            branding=mail.branding(),
-            recoveries=get_recoveries(),
-            is_mail_held=not draft.has_mail_server and lacks_mail_server(),
-        )
-        return page, result.status
+        return _render_page(form, draft, result), result.status
     message = (
         (msg("The email is queued.") if draft.is_further else msg("The letter is being sent."))
         if draft.has_mail_server
@@ -111,6 +90,34 @@ def send(issue_id: str) -> ResponseReturnValue:
         else msg("The email will appear in the test inbox.")
     )
     return flash_and_redirect(message, "status.show", round_id=draft.issue.round_id)
+
+
+def _render_page(form: forms.LetterEmailForm, draft: email_draft.EmailDraft, result: FormRedisplay) -> str:
+    mail = mailer.refresh_mailer()
+    return render_template(
+        "correspondence/send.html",
+        draft=draft,
+        form=form,
+        problems=result.problems,
+        mail=mail,
+        branding=mail.branding(),
+        recoveries=get_recoveries(),
+        is_mail_held=not draft.has_mail_server and lacks_mail_server(),
+    )
+
+
+def _read_email(form: forms.LetterEmailForm, edition: EditionKind | None) -> letter_email.LetterEmail:
+    return letter_email.LetterEmail(
+        to=[form.to.data or ""],
+        cc=[form.cc.data or ""],
+        subject=form.subject.data,
+        note=_read_note(form.note, form.default_note, form.to),
+        edition=edition,
+        exhibits=form.exhibits.data or (),
+        copy_note=_read_note(form.copy_note, form.default_copy_note, form.cc),
+        new_readers=form.new_readers.data or (),
+        accept_withheld=form.accept_withheld.data,
+    )
 
 
 def _read_note(note: Field, default: Field, addresses: Field) -> str:
