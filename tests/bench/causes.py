@@ -21,6 +21,10 @@ CAUSES = {
         "and rendered. About an eighth of the time goes to the letters' undelivered emails and unread notices."
     ),
     Goal.sending: "The work is nearly all per company, so ten times is expected, and runs vary by a tenth.",
+    Goal.api_import: (
+        "There are only three pairs, and on a shared machine either version's time can double between runs. "
+        "Repeat the part before looking for a slowdown."
+    ),
     Goal.rush_requests: (
         "All 200 press the button within a few seconds, and their requests queue for two cores, which the "
         "browsers share. The wait is for the code page, not for the email."
