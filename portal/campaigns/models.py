@@ -86,6 +86,15 @@ class Campaign(Base):
     annex_changes: Mapped[Any] = mapped_column(
         Json, nullable=True, comment="kinds of annex added or removed since a letter was last sent, in order"
     )
+    former_recipients: Mapped[list[list[Addressee]] | None] = mapped_column(
+        Json, comment="for each earlier recipient of the case, the addressees that its letters print"
+    )
+    drafted_for: Mapped[Addressee | None] = mapped_column(
+        Json, comment="the addressee for which the draft was written, until it is next sent"
+    )
+    is_email_outdated: Mapped[bool] = mapped_column(
+        server_default=sa.false(), comment="whether the email address was entered for another printed address"
+    )
 
 
 class Participation(Base):
@@ -123,12 +132,15 @@ append_only(StageMove.__table__)
 
 
 class CampaignSource(Base):
-    """A campaign from which a letter was copied. See `portal.campaigns.secrets.list_inherited_terms`."""
+    """A campaign from which another, or one of its letters, started. See `portal.campaigns.sources`."""
 
     __tablename__ = "campaign_source"
 
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
     source_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
+    is_linked: Mapped[bool] = mapped_column(
+        server_default=sa.false(), comment="whether the campaign was started with Write to someone else"
+    )
 
 
 class HiddenText(Base):

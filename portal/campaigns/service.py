@@ -32,7 +32,7 @@ from portal.core.digest import digest_of
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
 from portal.core.ids import new_id
-from portal.core.letter.address_blocks import list_all_further_recipients
+from portal.core.letter.address_blocks import is_same_address, list_all_further_recipients
 from portal.core.letter.addressee import Addressee
 from portal.core.letter.annexes import AnnexKind, AnnexLetters, assign_annex_letters
 from portal.core.letter.statements import is_statement
@@ -78,6 +78,26 @@ class CampaignView:
     """True for a case that had an exhibit before the works became Annex A (`portal.core.letter.annexes`)."""
     annex_changes: tuple[AnnexKind, ...] = ()
     """See `portal.campaigns.annex_changes`."""
+    former_recipients: Sequence[Sequence[Addressee]] = ()
+    """For each earlier recipient, the addressees that its letters print. Most cases have none."""
+    drafted_for: Addressee | None = None
+    """The address for which the draft was written, if that has changed since a letter was last sent."""
+    is_email_outdated: bool = False
+
+    @property
+    def has_several_recipients(self) -> bool:
+        """Whether a letter of the case was sent for signature to someone other than its recipients."""
+        return bool(self.former_recipients)
+
+    def get_recipient_group(self, printed: Addressee) -> int:
+        """Return the number, from 1, of the former recipient of a *printed* address, or 0 for the case's."""
+        groups = enumerate(self.former_recipients, 1)
+        return next((n for n, group in groups if any(is_same_address(printed, one) for one in group)), 0)
+
+    def get_stored_email(self, printed: Addressee) -> str | None:
+        """Return the stored email address, if it was entered for the recipient of a *printed* address."""
+        is_theirs = not (self.is_email_outdated or self.get_recipient_group(printed))
+        return self.addressee.get("email") if is_theirs else None
 
     def assign_annexes(self, has_exhibits: bool, toggled: Sequence[AnnexKind] = ()) -> AnnexLetters:
         """Return the lettering of the case's next letter, or as it was before the *toggled* changes."""
@@ -436,4 +456,7 @@ def _to_campaign_view(row: Campaign) -> CampaignView:
         issuers=_get_issuers(row),
         exhibits_first=row.exhibits_first,
         annex_changes=tuple(row.annex_changes or ()),
+        former_recipients=row.former_recipients or (),
+        drafted_for=row.drafted_for,
+        is_email_outdated=row.is_email_outdated,
     )

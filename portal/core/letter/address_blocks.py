@@ -36,6 +36,22 @@ def get_block(addressee: Addressee, language: str) -> AddressBlock:
     return {"lines": lines, "cc": block["cc"] if block else list(addressee.get("cc") or ())}
 
 
+def is_same_address(one: Addressee, other: Addressee) -> bool:
+    """Return whether both print exactly the same address, or none. Copies are not compared.
+
+    A language that only one of them has is no difference, provided that they share another.
+    """
+    first, second = map(_list_address_languages, (one, other))
+    if shared := first & second:
+        return all(get_block(one, code)["lines"] == get_block(other, code)["lines"] for code in shared)
+    return not (first or second)
+
+
+def _list_address_languages(addressee: Addressee) -> set[str]:
+    written = {code for code, block in addressee.get("blocks", {}).items() if block["lines"]}
+    return written or set(addressee["names"])
+
+
 def list_block_lines(addressee: Addressee, language: str) -> list[str]:
     """Return the lines of the address block that *language* prints. A statement has none."""
     return join_address_blocks(split_recipients(get_block(addressee, language)["lines"]))
