@@ -1,4 +1,4 @@
-"""The steps that a generator takes in any release since 0.2."""
+"""The steps that a generator takes in any release."""
 
 import io
 from dataclasses import replace

@@ -106,7 +106,7 @@ class Recorder(ABC):
         self.outbox = self.snapshot / "data" / "outbox"
         self.app = self.create_app({"RENSHO_DATA": str(self.snapshot / "data"), **environment})
         run_command(self.app, "init")
-        self.installation = self.app.extensions["rensho-house"]
+        self.installation = self.app.extensions["rensho-installation"]
         self.worker = self.app.extensions["rensho-worker"]()
         self.manifest: dict[str, Any] = {"password": PASSWORD, "people": {}}
         self.extra_downloads: dict[str, str] = {}

@@ -31,7 +31,7 @@ def sign_in(app, baseline, who, *, with_recovery_code=False):
 
 def approve(app, link, signer, read_email):
     browser = Browser(app, "en").open(link).submit(decision="approve", title="Director", naming="public")
-    browser.submit(email_code=read_email(signer["email"], CODE_PATTERN))
+    return browser.submit(email_code=read_email(signer["email"], CODE_PATTERN))
 
 
 def issue_round(app, baseline, api, campaign_id, round_id):

@@ -39,6 +39,7 @@ RECEIPT_KINDS = {
     "b9495e4d": ("abstain", "unnamed", "supporter", "shortened"),
     "aadad93d": ("approve", "unnamed", "supporter"),
     "0e5ccd6e": ("approve", "abstain", "unnamed"),
+    "5f68b2dd": ("approve", "abstain", "addressee"),
 }
 
 
@@ -80,6 +81,7 @@ def test_every_release_has_a_baseline_with_receipts():
             "b9495e4d",
             "aadad93d",
             "0e5ccd6e",
+            "5f68b2dd",
         }
     )
 
