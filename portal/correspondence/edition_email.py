@@ -27,7 +27,6 @@ from portal.letters.current_copy import CurrentCopy, find_copy_to_email
 from portal.letters.dto import EditionView, IssueView
 from portal.letters.file_names import build_file_name
 from portal.letters.preflight.publication import list_narrowed_exhibits
-from portal.letters.record.editions import is_confidential
 from portal.letters.record.schema import EditionKind
 from portal.letters.record.supporters import list_all_named
 from portal.letters.register.queries import find_removed_names, get_issue_row
@@ -170,4 +169,4 @@ def _get_edition(issue: IssueView, kind: EditionKind) -> EditionView:
 def _build_enclosure(issue: IssueView, kind: EditionKind) -> Enclosure:
     edition = _get_edition(issue, kind)
     file = outbox.MailAttachment(build_file_name(edition.projection), "application/pdf", edition.file_digest)
-    return Enclosure(issue.id, file, edition.size, is_confidential(edition.projection))
+    return Enclosure(issue.id, file, edition.size, kind is EditionKind.addressee and issue.editions_differ)

@@ -19,6 +19,8 @@ class EditionFile:
     exhibit: ExhibitView
     name: str
     is_printed: bool = True
+    is_confidential: bool = False
+    """Whether it may go only with the recipient edition."""
 
 
 def list_edition_files(session: Session, issue: IssueView, edition: EditionView) -> tuple[EditionFile, ...]:
@@ -30,7 +32,11 @@ def list_edition_files(session: Session, issue: IssueView, edition: EditionView)
     whole = get_issue_row(session, issue.id).record.get("exhibits", ())
     printed = {one["number"]: one for one in edition.projection.get("exhibits", ()) if one in whole}
     return tuple(
-        EditionFile(exhibit, build_exhibit_name(edition.projection, printed[exhibit.number]))
+        EditionFile(
+            exhibit,
+            build_exhibit_name(edition.projection, printed[exhibit.number]),
+            is_confidential=exhibit.addressee_only,
+        )
         for exhibit in (load_exhibits(session, issue.campaign_id) if printed else ())
         if exhibit.number in printed
         and not exhibit.offered_by
@@ -64,16 +70,17 @@ def split_later_files(
     for exhibit in load_exhibits(session, issue.campaign_id):
         if exhibit.offered_by or exhibit.number in in_letter:
             continue
+        is_confidential = exhibit.addressee_only or _is_hidden(session, exhibit)
         if not exhibit.is_enclosure:
             unenclosed.append(exhibit.number)
-        elif edition.edition == "public" and (exhibit.addressee_only or _is_hidden(session, exhibit)):
+        elif edition.edition == "public" and is_confidential:
             withheld.append(exhibit.number)
         else:
             name = build_exhibit_name(
                 edition.projection,
                 {"number": exhibit.number, "title": exhibit.title, "addressee_only": exhibit.addressee_only},
             )
-            files.append(EditionFile(exhibit, name, is_printed=False))
+            files.append(EditionFile(exhibit, name, is_printed=False, is_confidential=is_confidential))
     return files, withheld, unenclosed
 
 

@@ -88,14 +88,17 @@ class EmailDraft:
     def list_new_readers(self, to: Sequence[str], exhibits: Collection[int]) -> list[str]:
         """Return the addresses in *to* that staff must confirm before they get anything recipient-only."""
         main = self.main
-        is_restricted = main.edition is EditionKind.addressee and (
-            main.withheld_since is not None
-            or any(enclosure.is_confidential for enclosure in main.enclosures)
-            or any(one.exhibit.addressee_only for one in main.exhibit_pdfs if one.exhibit.number in exhibits)
-        )
-        if not (is_restricted and self.has_gone_out):
+        if main.edition is EditionKind.public or not self.has_gone_out:
             return []
-        return [address for address in to if not self.addresses.has_recipient_edition(address)]
+        unconfirmed = [
+            address for address in to if address_key(address) not in self.addresses.confidential_readers
+        ]
+        files = [file for file in main.exhibit_pdfs if file.exhibit.number in exhibits]
+        if any(one.is_confidential for one in (*main.enclosures, *files)):
+            return unconfirmed
+        if main.withheld_since:
+            return [one for one in unconfirmed if not self.addresses.has_sealed_files(one, main.issue_ids)]
+        return []
 
 
 def build_draft(

@@ -206,7 +206,7 @@ def _require_answers(
             problems.append(FieldError("new_readers", message))
     elif new_readers and email.edition is None:
         message = msg(
-            "The last email to %(addresses)s, if any, did not have the recipient edition. Specify “edition”.",
+            "The last email to %(addresses)s, if any, had nothing confidential. Specify “edition”.",
             addresses=", ".join(new_readers),
         )
         problems.append(FieldError("edition", message))

@@ -36,6 +36,7 @@ from tests.support.client import read_form
 from tests.support.letters.finished_pdf import read_pages
 from tests.support.letters.issued import IssuedLetterFixture
 from tests.support.microsoft import use_microsoft
+from tests.support.scenario import CONSENTS
 from tests.support.scenario_snapshots import run_or_restore
 
 TO, CC = "legal@recipient.example", "counsel@firm.example"
@@ -372,6 +373,42 @@ def test_recipient_only_enclosure_needs_confirmation_for_a_new_address(issued_by
         send(email=replace(unconfirmed, exhibits=[later.number], edition=EditionKind.public), again=True)
     assert [problem.where for problem in caught.value.problems] == ["exhibits"]
     assert send(email=unconfirmed, again=True)
+    assert list_new_readers(issued, [later.number]) == [TO, CC]
+    send(email=LetterEmail(to=[TO], new_readers=[TO], exhibits=[later.number]), again=True)
+    assert list_new_readers(issued, [later.number]) == [CC]
+    db.run(evidence.edit_exhibit, issued.scenario.staff, exhibit_id=later.id, addressee_only=False)
+    send(email=replace(unconfirmed, exhibits=[later.number]), again=True)
+    db.run(evidence.edit_exhibit, issued.scenario.staff, exhibit_id=later.id, addressee_only=True)
+    assert list_new_readers(issued, [later.number]) == [CC]
+
+
+def list_new_readers(issued, exhibits=(), issue=None):
+    draft = db.read(
+        email_draft.build_draft,
+        issued.scenario.staff,
+        issue_id=(issue or issued.issue).id,
+        installation=issued.app.extensions["rensho-installation"],
+    )
+    return draft.list_new_readers([TO, CC], exhibits)
+
+
+def test_recipient_edition_with_nothing_confidential_does_not_vouch_for_an_address(issued_by_link):
+    issued, installation = issued_by_link, issued_by_link.app.extensions["rensho-installation"]
+    scenario = issued.scenario
+    issued.run(letter_email.send_letter, installation=installation, email=LetterEmail(to=[TO, CC]))
+    db.run(withdraw_name, scenario.signatories[scenario.member_ids[0]], issue_id=issued.issue.id)
+    assert list_new_readers(issued) == []  # Both have this file already.
+    issued.send_supplement()
+    scenario.sign(2, consents={**CONSENTS, "naming": "addressee", "listing": "withheld"})
+    scenario.close()
+    supplement = scenario.issue(installation, accept_overdue=True)
+    assert list_new_readers(issued) == list_new_readers(issued, issue=supplement) == [TO, CC]
+    send = partial(db.run, letter_email.send_letter, scenario.staff, installation=installation)
+    with pytest.raises(ValidationError) as caught:
+        send(issue_id=supplement.id, email=LetterEmail())
+    assert [problem.where for problem in caught.value.problems] == ["edition"]
+    send(issue_id=issued.issue.id, email=LetterEmail(to=[TO], new_readers=[TO]), again=True)
+    assert list_new_readers(issued) == [CC]
 
 
 def test_removed_name_needs_confirmation_for_a_new_address(issued_by_link):

@@ -22,8 +22,10 @@ from portal.campaigns.models import Campaign
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, NotFound, ValidationError
 from portal.core.ids import new_id
+from portal.core.letter.address_blocks import get_block
 from portal.correspondence import email_draft, email_outcomes, entries, letter_email, service
 from portal.correspondence.demand_status import Assessment
+from portal.correspondence.earlier_addresses import load_earlier_addresses
 from portal.correspondence.letter_email import LetterEmail
 from portal.document.blocks import build_sections
 from portal.document.document import Block, BlockKind, Document
@@ -360,7 +362,7 @@ def test_old_tab_of_a_withdrawn_letter_leads_to_correspondence_with_the_typed_no
 
 
 @pytest.mark.integration
-def test_later_letter_starts_with_the_corrected_first_delivery_unless_it_is_readdressed(office):
+def test_later_letter_starts_with_the_corrected_first_delivery(office):
     def get_addresses(issue):
         form = office.open_form(f"/issues/{issue.id}/send")
         return form["to"], form["cc"]
@@ -381,12 +383,34 @@ def test_later_letter_starts_with_the_corrected_first_delivery_unless_it_is_read
     office.send("deputy@recipient.example", edition="addressee")
     assert get_addresses(office.letter) == ("", "")
     assert get_addresses(office.issued.issue_follow_up()) == (f"{TO}, {corrected}", "")
-    readdressed = office.issued.issue_follow_up(edit=lambda: store(names={"en": "Other Labs"}, email=TO))
-    assert get_addresses(readdressed) == ("", "")
-    (former_copy,) = office.send(CC, edition="addressee", issue_id=readdressed.id)
-    assert (former_copy.is_copy, former_copy.is_public_edition) == (False, False)
-    store(email="desk@other.example")
-    assert get_addresses(office.letter) == ("", "")
+
+
+def update_campaign(office, **values):
+    db.run(lambda session, _actor: session.execute(sa.update(Campaign).values(**values)), system_now())
+
+
+def test_to_is_filled_in_only_for_exactly_the_same_printed_address(office):
+    def load(printed):
+        edition = office.letter.editions[0]
+        edition = replace(edition, projection={**edition.projection, "addressee": printed})
+        deliveries = office.correspondence().deliveries
+        return db.fetch(load_earlier_addresses, replace(office.letter, editions=(edition,)), deliveries)
+
+    desk, printed = "desk@recipient.example", office.letter.editions[0].projection["addressee"]
+    blocks = {code: get_block(printed, code) for code in printed["names"]}
+    joint = {code: {**one, "lines": [*one["lines"], "", "Vega Labs, Inc."]} for code, one in blocks.items()}
+    edited = {**printed, "blocks": joint}
+    office.send()
+    update_campaign(office, addressee={**printed, "email": desk})
+    assert [load(one).to for one in (printed, edited)] == [[TO], [desk]]
+    update_campaign(office, is_email_outdated=True)
+    assert (load(edited).to, load(edited).stored, list(load(edited).last)) == ([], desk, [TO])
+    assert f"stored with the campaign: {desk}" in office.read(office.path)
+    update_campaign(office, is_email_outdated=False, former_recipients=[[edited]])
+    assert [(load(one).to, load(one).confidential_readers) for one in (printed, edited)] == [
+        ([], {TO}),
+        ([], set()),
+    ]
 
 
 def test_later_addressees_and_copies_are_one_offs(office):

@@ -14,10 +14,8 @@ from portal.core.errors import NotFound, ValidationError
 from portal.correspondence import chronology, service
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import ManualDelivery
-from portal.correspondence.email_draft import build_draft
 from portal.correspondence.escalation import documents
 from portal.correspondence.escalation import service as escalation
-from portal.correspondence.letter_email import LetterEmail, send_letter
 from portal.correspondence.models import DeliveryChannel
 from tests.support.app import client_of
 from tests.support.campaigns import change_recipient
@@ -130,21 +128,6 @@ def test_related_letter_does_not_readdress_an_unissued_one(app_and_letter):
     assert "also change the recipients of “Fees”" in refused.text
     assert staff.post(path, data=read_values(refused, "addressee") | {"addressee": ""}).status_code == 303
     assert read_addressee(issued) == before
-
-
-def test_address_of_another_recipient_needs_confirmation_and_is_not_listed(issued):
-    own, other = "legal@recipient.example", "desk@ministry.example"
-    second = issued.issue_to(MINISTRY, 0, 1)
-    send = partial(issued.run, send_letter, installation=issued.installation)
-    send(email=LetterEmail(to=[own]))
-    send(issue_id=second.id, email=LetterEmail(to=[other], new_readers=[other]))
-    with pytest.raises(ValidationError) as caught:
-        send(email=LetterEmail(to=[own, other], new_readers=[]), again=True)
-    assert [problem.where for problem in caught.value.problems] == ["new_readers"]
-    for issue, address in ((issued.letter, own), (second, other)):
-        draft = issued.run(build_draft, issue_id=issue.id, installation=issued.installation)
-        assert list(draft.addresses.last) == [address]
-        assert draft.list_new_readers([address], ()) == []
 
 
 def record_reply(issued, issue):
