@@ -27,7 +27,8 @@ def list_edition_files(session: Session, issue: IssueView, edition: EditionView)
     """Return the files of staff's own exhibits that the edition prints whole and that are not hidden.
 
     A member's original is never among them, because it can identify the company. Nor is an exhibit that staff
-    have since removed or, for the public edition, limited to the recipient.
+    have since removed or, for the public edition, limited to the recipient. One that was sealed as
+    recipient-only may be hidden from members, and still goes to the recipient.
     """
     whole = get_issue_row(session, issue.id).record.get("exhibits", ())
     printed = {one["number"]: one for one in edition.projection.get("exhibits", ()) if one in whole}
@@ -41,7 +42,7 @@ def list_edition_files(session: Session, issue: IssueView, edition: EditionView)
         if exhibit.number in printed
         and not exhibit.offered_by
         and not (exhibit.addressee_only and edition.edition == "public")
-        and not _is_hidden(session, exhibit)
+        and (printed[exhibit.number].get("addressee_only") or not _is_hidden(session, exhibit))
     )
 
 

@@ -97,7 +97,7 @@ def send_letter(
     a person decided to.
 
     Raise `ValidationError` for whatever could not go as it was entered, and for an unanswered question.
-    Each email's subject, note and unprinted enclosures are checked for secrets, for its own reader.
+    Each email's subject, note and files are checked for secrets, for its own reader.
     """
     require_permission(actor, Permission.delivery_record)
     require_no_hold(session)
@@ -219,7 +219,11 @@ def _require_answers(
 
 
 def _require_shareable(session: Session, actor: Actor, draft: EmailDraft, email: _OutgoingEmail) -> None:
-    """Check what staff typed or added. The default wording only repeats what the edition shows."""
+    """Check what staff typed or attached. The default wording only repeats what the edition shows.
+
+    The recipient gets the files that its edition prints unasked, because the officer has approved that.
+    """
+    reader = PUBLIC if email.content.edition is EditionKind.public else RECIPIENT
     default = email.content.note.text.splitlines()
     typed = "\n".join(line for line in email.note.splitlines() if line not in default)
     texts = {
@@ -229,9 +233,8 @@ def _require_shareable(session: Session, actor: Actor, draft: EmailDraft, email:
     files = [
         sharing.SharedFile("exhibits", file.name, file.exhibit.file_text)
         for file in email.files
-        if not file.is_printed
+        if reader == PUBLIC or not file.is_printed
     ]
-    reader = PUBLIC if email.content.edition is EditionKind.public else RECIPIENT
     sharing.require_shareable(session, actor, draft.issue.campaign_id, reader, texts, files)
 
 

@@ -46,6 +46,7 @@ FILES = {
     "Catalogue": b"%PDF-1.4 a long catalogue".ljust(7_000_001),
     "Output": b"%PDF-1.4 a member's evidence",
 }
+TEXTS = {"Survey": "Company 2 replied first."}
 
 
 def issue_with_exhibits(scenario, installation):
@@ -76,7 +77,7 @@ def issue_with_exhibits(scenario, installation):
                 scenario.staff,
                 title={"en": title},
                 addressee_only=title == "Figures",
-                enclosure=EnclosedPdf(data) if title != "Catalogue" else None,
+                enclosure=EnclosedPdf(data, TEXTS.get(title)) if title != "Catalogue" else None,
                 **details,
             )
     return IssuedLetterFixture(scenario, installation)
@@ -244,7 +245,7 @@ def test_exhibit_that_the_edition_cannot_enclose_is_rejected(office, monkeypatch
     assert office.send()[0].exhibit_files == ()
 
 
-def add_enclosure(office, text, title="Addendum"):
+def add_enclosure(office, text, title="Addendum", **details):
     data = b"%PDF-1.4 added after issue"
     return db.run(
         evidence.add_exhibit,
@@ -256,6 +257,7 @@ def add_enclosure(office, text, title="Addendum"):
         file_name="addendum.pdf",
         files=office.issued.installation.files,
         enclosure=EnclosedPdf(data, text),
+        **details,
     )
 
 
@@ -422,6 +424,48 @@ def test_removed_name_needs_confirmation_for_a_new_address(issued_by_link):
     assert [problem.where for problem in caught.value.problems] == ["new_readers"]
 
 
+def test_follow_up_attaches_its_own_recipient_only_exhibit(office):
+    own = add_enclosure(office, "Company 1 has signed.", addressee_only=True)
+    follow_up = office.issued.issue_follow_up()
+    office.path = f"/issues/{follow_up.id}"
+    page = office.open("/send")
+    assert "later removed or withheld" not in page.text_content()
+    assert str(own.number) in page.xpath("//input[@name='exhibits'][@checked]/@value")
+    to, cc = office.issued.run(
+        letter_email.send_letter,
+        issue_id=follow_up.id,
+        email=LetterEmail(to=[TO], cc=[CC], exhibits=[own.number]),
+        installation=office.issued.installation,
+    )
+    assert ([file.digest for file in to.exhibit_files], cc.exhibit_files) == ([own.sha256], ())
+
+
+@pytest.mark.parametrize("entries", [{"to": TO, "cc": CC}, {"to": CC}], ids=["copy", "public-edition"])
+def test_printed_enclosure_is_searched_when_it_goes_with_the_public_edition(office, entries):
+    office.issued.run(withdraw_name, office.issued.member(2))
+    path = f"{office.path}/send" + ("" if "cc" in entries else "?edition=public")
+    (form,) = lxml.html.fromstring(office.client.get(path).text).xpath("//main//form")
+    data = read_form(form) | entries | {"accept_withheld": "y", "exhibits": office.exhibits["Survey"].number}
+    asked = office.client.post(path, data=data)
+    assert (asked.status_code, "replied first" in asked.text) == (422, True)
+    with pytest.raises(ValidationError) as caught:
+        office.issued.run(
+            letter_email.send_letter,
+            email=LetterEmail(to=[TO], cc=[CC]),
+            installation=office.issued.installation,
+        )
+    assert [problem.where for problem in caught.value.problems] == ["exhibits"]
+    (question,) = lxml.html.fromstring(asked.text).xpath("//main//form")
+    keep = {"keep_passages": question.xpath(".//button[@name='keep_passages']/@value")}
+    assert office.client.post(question.action, data=read_form(question) | keep).status_code == 303
+
+
+@pytest.mark.variation
+def test_printed_enclosure_is_not_searched_again_for_the_recipient(office):
+    office.issued.run(withdraw_name, office.issued.member(2))
+    assert len(office.send("Survey", "Figures")[0].exhibit_files) == 2
+
+
 def test_copy_gets_no_later_enclosure(office):
     later = add_enclosure(office, "More figures.")
     office.send()
@@ -475,7 +519,11 @@ def test_edition_files_are_those_printed_whole_and_not_narrowed_since(office):
     office.execute(
         sa.insert(HiddenText).values(campaign_id=letter.campaign_id, key_hash=hash_token("Figures"))
     )
-    assert office.list_titles() == [["Survey"], []]
+    assert office.list_titles() == [["Survey", "Figures"], []]
+    office.execute(
+        sa.insert(HiddenText).values(campaign_id=letter.campaign_id, key_hash=hash_token("Survey"))
+    )
+    assert office.list_titles() == [["Figures"], []]
 
 
 @pytest.mark.both_databases
