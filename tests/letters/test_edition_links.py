@@ -27,7 +27,8 @@ def test_second_edition_is_offered_only_if_it_differs(site, differ):
     issue = scenario.reserve(installation, staff)
     issuance.seal_issue(staff, issue_id=issue.id, installation=installation)
     emails = {context["reader"]: context for _address, context in list_mail("letters/issued")}
-    for reader, is_confidential in (("Officer 0", differ), ("Signatory 0", False)):
+    manager = next(reader for reader, context in emails.items() if context["must_send"])
+    for reader, is_confidential in ((manager, differ), ("Officer 0", False), ("Signatory 0", False)):
         assert emails[reader]["is_confidential"] is is_confidential
         assert emails[reader][ATTACHMENTS_KEY][0]["name"].endswith(" (confidential).pdf") is is_confidential
 

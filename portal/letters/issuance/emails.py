@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
-from portal.core.permissions import POLICY, Permission
+from portal.core.permissions import POLICY, Permission, Role
 from portal.drafting.service import load_letter
 from portal.letters.dto import EditionView
 from portal.letters.file_names import build_file_name
@@ -29,7 +29,11 @@ from portal.signoffs.sign_on.links import is_link_open
 
 
 def notify_issued(session: Session, actor: Actor, issue: Issue, editions: Iterable[EditionView]) -> None:
-    """Queue one email per recipient, with the fullest edition that the recipient may read attached."""
+    """Queue one email per recipient, with the fullest edition that the recipient may read attached.
+
+    An officer, who may work for a competitor, gets the public edition. A late signer also gets the letter,
+    which `download_links.build_download_context` may replace with the current copy.
+    """
     views = {view.edition: view for view in editions}
     signatory_ids = {signatory["member"] for signatory in list_all_named(issue.record)}
     readers = list_addressee_edition_readers(session, issue.id)
@@ -43,11 +47,15 @@ def notify_issued(session: Session, actor: Actor, issue: Issue, editions: Iterab
     approver_ids = _list_last_approvers(session, issue) - signatory_ids
     senders = list_active_seats(session, None, *POLICY[Permission.delivery_record].roles)
     sender_ids = {seat.id for seat in senders if issue.record["addressee"]["names"]}
+    officer_ids = {seat.id for seat in list_active_seats(session, None, Role.officer)}
     originals = _list_originals(session, issue)
     emails = []
     for member_id, recipient in iter_recipients(session, issue.round_id):
         by_link = isinstance(recipient, RequestedSigner)
-        is_entitled = member_id is None or member_id in (readers if by_link else merged_readers)
+        if member_id is None:
+            is_entitled = recipient.id not in officer_ids
+        else:
+            is_entitled = member_id in (readers if by_link else merged_readers)
         edition = "addressee" if is_entitled and "addressee" in views else "public"
         is_signatory = member_id in (current_ids if by_link else merged_ids)
         is_withheld = member_id is not None and not is_signatory and issue.published_at is None
@@ -65,6 +73,7 @@ def notify_issued(session: Session, actor: Actor, issue: Issue, editions: Iterab
             "supplements": issue.record.get("supplements", {}).get("reference"),
             "is_published": issue.state is IssueState.published,
             "joined_late": bool(originals) and is_signatory,
+            "file_language": recipient.language,
             "has_signed": member_id in signatory_ids,
             "signature_request_id": recipient.id if by_link else None,
         }

@@ -101,7 +101,7 @@ def test_issued_email_attaches_the_edition_each_recipient_may_see(
         if ATTACHMENTS_KEY in context
     }
     assert OUTSIDER not in dict(mail)
-    assert received["Officer 0"] == "addressee"
+    assert received["Officer 0"] == "public"
     assert received["Signatory 0"] == ("addressee" if shares_addressee_edition else "public")
     assert received.keys().isdisjoint({"Signatory 2", "Outside Counsel"})
     db.run(letters.publish_issue, scenario.staff, issue_id=mail[0][1]["issue_id"], confirmed=True)
