@@ -7,8 +7,8 @@ Each process caches eight copies by their content, so a removed name leaves the 
 """
 
 import threading
-from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass, field, replace
 from datetime import date
 from functools import lru_cache
 from typing import Any, Literal
@@ -34,7 +34,7 @@ from portal.letters.record.schema import LAYOUT, add_sort_keys
 from portal.letters.record.supporters import list_all_named, list_supporters
 from portal.letters.register import queries
 from portal.letters.register.addenda import LetterAddenda
-from portal.letters.register.readers import get_original, list_signatory_ids
+from portal.letters.register.readers import get_original, is_replaced_by_copy, list_signatory_ids
 from portal.members.member_merge import list_represented_ids
 from portal.members.names import OrderRule, get_sort_key
 from portal.members.registry.service import get_association
@@ -62,6 +62,8 @@ class CurrentCopy:
     contact: str
     is_published: bool
     kind: CopyKind
+    replaces_sealed: bool = field(default=False, compare=False)
+    """Whether the reader gets it instead of the sealed file. See `is_replaced_by_copy`."""
 
 
 def choose_copy_kind(projection: Projection, addenda: LetterAddenda) -> CopyKind | None:
@@ -86,7 +88,7 @@ def find_copy(session: Session, actor: Actor, *, issue_id: str) -> CurrentCopy |
 
 
 def find_copy_for(
-    session: Session, actor: Actor, *, issue_id: str, member_ids: Iterable[str] | None = ()
+    session: Session, actor: Actor, *, issue_id: str, member_ids: Collection[str] | None = ()
 ) -> CurrentCopy | None:
     """Return the copy for the company with *member_ids*: by default for the public, and with None for staff.
 
@@ -98,7 +100,14 @@ def find_copy_for(
     if not (row.published_at or (is_insider and row.sealed_at)):
         return None
     supplements = queries.list_sealed_supplements(session, row) if is_insider else ()
-    return _build_copy(session, actor, row, {one.id for one in supplements})
+    copy = _build_copy(session, actor, row, {one.id for one in supplements})
+    if (
+        copy
+        and member_ids
+        and any(is_replaced_by_copy(session, key, member_ids) for key in {row.id, issue_id})
+    ):
+        return replace(copy, replaces_sealed=True)
+    return copy
 
 
 def find_copy_to_email(session: Session, actor: Actor, *, issue_id: str) -> CurrentCopy | None:

@@ -37,7 +37,7 @@ from portal.letters.preflight.publication import list_narrowed_entries, require_
 from portal.letters.register import case_names, emails, queries
 from portal.letters.register.addenda import LetterAddenda
 from portal.letters.register.queries import get_latest_copies
-from portal.letters.register.readers import get_original, is_withheld_from
+from portal.letters.register.readers import get_original, is_replaced_by_copy, is_withheld_from
 from portal.letters.register.signatures import load_record
 from portal.letters.register.withdrawals import WithdrawalSummary, get_edition_withdrawals
 from portal.members.member_merge import list_represented_ids
@@ -321,7 +321,7 @@ def may_read_edition(session: Session, actor: Actor, issue_id: str, name: str) -
     if actor.is_staff:
         return True
     member_ids = list_represented_ids(session, actor)
-    if is_withheld_from(session, issue_id, member_ids):
+    if is_withheld_from(session, issue_id, member_ids) or is_replaced_by_copy(session, issue_id, member_ids):
         return False
     return name == "public" or not list_addressee_edition_readers(session, issue_id).isdisjoint(member_ids)
 

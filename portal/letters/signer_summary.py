@@ -78,11 +78,11 @@ def find_signer_summary(
     )
     if not for_member:
         return summary
-    edition = find_readable_edition(session, actor, row.id)
+    edition, copy = find_readable_edition(session, actor, row.id), find_copy(session, actor, issue_id=row.id)
     return replace(
         summary,
         edition=edition,
-        copy=find_copy(session, actor, issue_id=row.id) if edition else None,
+        copy=copy if edition or (copy and copy.replaces_sealed) else None,
         is_confidential=edition == "addressee" and service.build_issue_view(session, row).editions_differ,
         can_remove_name=actor.may(Permission.name_withdraw)
         and supplements.is_named_publicly(session, actor, issue_id=row.id),

@@ -18,6 +18,7 @@ from portal.core.ids import new_id
 from portal.drafting.models import Letter
 from portal.letters import current_copy, supplements
 from portal.letters import service as letters
+from portal.letters.bundles.tasks import enqueue_bundle
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance.download_links import build_download_context
 from portal.letters.record.schema import COPY_MARKER
@@ -244,6 +245,56 @@ def test_late_signer_gets_letter_supplement_and_copy(app, make_scenario):
         assert find_companies(read_pdf(signer.get(find_link(signer, page, label)))) == companies
     scenario.withdraw(2)
     assert app.test_client().get(path).status_code == 404
+
+
+def list_attached_companies(issued, member_id):
+    """Return the companies in each file that a late signer's email has, if it is sent now."""
+    (mail,) = (one for _to, one in list_mail("letters/issued") if one["signatory_id"] == member_id)
+    files = (mail | build_download_context(issued.installation, mail))["_attachments"]
+    pdfs = (pypdfium2.PdfDocument(issued.installation.files.get(file["digest"])) for file in files)
+    return [find_companies(" ".join(page.get_textpage().get_text_range() for page in pdf)) for pdf in pdfs]
+
+
+def test_late_signer_gets_the_copy_while_the_unpublished_letter_shows_a_removed_name(app_and_letter):
+    _app, issued = app_and_letter
+    issued.supporters = ("Dock Union",)
+    added = issued.issue_supplement(3)
+    member, supporter = issued.member(3), act_as_supporter(issued, "Dock Union", added)
+    assert list_attached_companies(issued, supporter.member_id) == [{0, 2}, {3}]
+    issued.run(supplements.withdraw_name, issued.member(2))
+    assert list_attached_companies(issued, supporter.member_id) == [{0, 3}, {3}]
+    for actor in (member, supporter):
+        with pytest.raises(NotFound):
+            issued.run(letters.get_original_edition, actor, issue_id=added.id)
+    assert issued.run(letters.get_edition, issued.member(0), name="public")
+    publish(issued)
+    assert list_attached_companies(issued, supporter.member_id) == [{0, 2}, {3}]
+    assert issued.run(letters.get_edition, member, name="public")
+
+
+@pytest.mark.integration
+def test_no_page_or_link_gives_a_late_signer_a_removed_name(app_and_letter):
+    app, issued = app_and_letter
+    letter, added = issued.letter, issued.issue_supplement(3)
+    issued.run(supplements.withdraw_name, issued.member(2))
+    signer = client_of(app, issued.member(3))
+    for issue in (letter, added):
+        for path in (f"/issues/{issue.id}", f"/rounds/{issue.round_id}/sign"):
+            text = signer.get(path, follow_redirects=True).text
+            assert not any(words in text for words in ("Company 2", "Sealed original", "not a signatory"))
+            assert "/public/current.pdf" in text
+        for kind in ("current.pdf", "original.pdf", "text.pdf"):
+            assert find_companies(read_pdf(signer.get(f"/issues/{issue.id}/public/{kind}"))) == {0, 3}
+    for kind in ("letter.pdf", "letter.pdf?thumbnail", "record.json", "schedule.csv"):
+        assert signer.get(f"/issues/{letter.id}/public/{kind}").status_code == 404
+    with pytest.raises(NotFound):
+        issued.run(enqueue_bundle, issued.member(3))
+    request = db.fetch(get_case_signers, letter.campaign_id)[issued.member(3).member_id]
+    for issue, status in ((letter, 404), (added, 200)):
+        values = {"issue_id": issue.id, "signature_request_id": request.id}
+        path = build_download_context(issued.installation, values)["download_path"]
+        with time_machine.travel(issued.scenario.staff.at):  # The links have since expired.
+            assert app.test_client().get(path).status_code == status
 
 
 def test_emailed_link_gives_an_unpublished_addition_only_to_a_company_that_signs(app_and_letter):

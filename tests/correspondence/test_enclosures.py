@@ -26,6 +26,7 @@ from portal.evidence import forms as evidence_forms
 from portal.evidence import offers
 from portal.evidence import service as evidence
 from portal.evidence.enclosures import EnclosedPdf
+from portal.letters import service as letters
 from portal.letters.record.schema import EditionKind
 from portal.letters.supplements import withdraw_name
 from portal.notifications.delivery import deliver_due
@@ -505,6 +506,15 @@ def test_enclosure_removed_after_issue_is_named_and_left_out_of_the_copy(office)
     office.deliver()
     ((_name, pdf),) = office.read_attachments(CC)
     assert "Survey" not in "".join(read_pages(pdf))
+
+
+@pytest.mark.variation
+def test_late_signer_does_not_get_the_sealed_letter_once_its_exhibit_is_withheld(office):
+    issued = office.issued
+    issued.issue_supplement(3)
+    assert issued.run(letters.may_read_edition, issued.member(3), name="public")
+    db.run(evidence.edit_exhibit, office.staff, exhibit_id=office.exhibits["Survey"].id, addressee_only=True)
+    assert not issued.run(letters.may_read_edition, issued.member(3), name="public")
 
 
 def test_edition_files_are_those_printed_whole_and_not_narrowed_since(office):

@@ -5,38 +5,63 @@ created when the email is sent and is not stored. It is valid as long as the rea
 """
 
 from collections.abc import Mapping
+from dataclasses import asdict
+from datetime import UTC, datetime
 from typing import Any
 
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Actor
+from portal.core.actor import Actor, system_actor
 from portal.core.errors import NotFound
-from portal.letters.current_copy import CurrentCopy, find_copy_for
+from portal.letters.current_copy import CurrentCopy, find_copy_for, render_copy
 from portal.letters.file_names import build_file_name
 from portal.letters.installation import Installation
 from portal.letters.models import Edition, Issue
-from portal.letters.register.readers import is_withheld_from
+from portal.letters.register.readers import get_original, is_replaced_by_copy, is_withheld_from
 from portal.letters.service import list_addressee_edition_readers
+from portal.members.member_merge import list_company_ids
 from portal.notifications.mailer import PermanentMailError
-from portal.notifications.outbox import WITHDRAWN
+from portal.notifications.outbox import ATTACHMENTS_KEY, WITHDRAWN, MailAttachment
 from portal.signoffs import tally
 from portal.signoffs.requests import links, tokens
 
 
-def build_download_context(installation: Installation, values: Mapping[str, Any]) -> dict[str, str]:
-    """Return the ``download_path`` for an email about an issued letter, if it goes to a requested signer.
+def build_download_context(installation: Installation, values: Mapping[str, Any]) -> dict[str, Any]:
+    """Return what an email about an issued letter gets when it is sent.
 
+    That is a requested signer's ``download_path``, and a late signer's attachments if they have changed.
     Raise `PermanentMailError` if the company has lost access by withdrawing since the email was queued.
     """
-    if values.get("signatory_id") and db.fetch(_has_lost_access, values["issue_id"], values["signatory_id"]):
+    member_id = values.get("signatory_id")
+    if member_id and db.fetch(_has_lost_access, values["issue_id"], member_id):
         raise PermanentMailError(WITHDRAWN)
-    if not values.get("signature_request_id"):
-        return {}
-    token = tokens.create_download_token(
-        installation.settings.secrets, values["issue_id"], values["signature_request_id"]
-    )
-    return {"download_path": f"/download/{token}"}
+    context: dict[str, Any] = {}
+    if member_id and values.get("joined_late") and db.fetch(_needs_copy, values["issue_id"], member_id):
+        supplement = values[ATTACHMENTS_KEY][-1]
+        context[ATTACHMENTS_KEY] = [*_attach_copy(installation, values), supplement]
+    if values.get("signature_request_id"):
+        token = tokens.create_download_token(
+            installation.settings.secrets, values["issue_id"], values["signature_request_id"]
+        )
+        context["download_path"] = f"/download/{token}"
+    return context
+
+
+def _needs_copy(session: Session, supplement_id: str, member_id: str) -> bool:
+    original = get_original(session, session.get_one(Issue, supplement_id))
+    return is_replaced_by_copy(session, original.id, list_company_ids(session, member_id))
+
+
+def _attach_copy(installation: Installation, values: Mapping[str, Any]) -> list[dict[str, str]]:
+    """Return a late signer's current copy as an attachment, or nothing if the letter has been withdrawn."""
+    member_ids = db.fetch(list_company_ids, values["signatory_id"])
+    actor = system_actor(datetime.now(UTC))
+    copy = db.read(find_copy_for, actor, issue_id=values["issue_id"], member_ids=member_ids)
+    if copy is None:
+        return []
+    data, name = render_copy(copy, installation.files.get, values.get("file_language", ""))
+    return [asdict(MailAttachment(name, "application/pdf", installation.files.put(data)))]
 
 
 def _has_lost_access(session: Session, issue_id: str, member_id: str) -> bool:
@@ -68,6 +93,8 @@ def resolve_download(
 ) -> tuple[str, str]:
     """Return the file name and digest of the PDF for *token*. Raise `NotFound` if it is not valid."""
     issue_id, member_id = _resolve_token(session, actor, token, installation)
+    if is_replaced_by_copy(session, issue_id, [member_id]):
+        raise NotFound
     edition = "addressee" if member_id in list_addressee_edition_readers(session, issue_id) else "public"
     row = session.get_one(Edition, (issue_id, edition))
     return build_file_name(row.projection, language=actor.language), row.file_digest

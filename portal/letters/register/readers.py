@@ -8,6 +8,7 @@ from portal.campaigns.declines import has_declined
 from portal.core.callbacks import Callback
 from portal.drafting import service as drafting
 from portal.letters.models import Issue
+from portal.letters.preflight.publication import list_narrowed_exhibits
 from portal.letters.register import queries
 from portal.letters.register.signatures import list_signatures
 
@@ -26,6 +27,23 @@ def is_withheld_from(session: Session, issue_id: str, member_ids: Iterable[str])
     if is_delivered(session, issue_id) and not has_declined(session, issue.campaign_id, ids):
         return False
     return list_signatory_ids(session, issue).isdisjoint(ids)
+
+
+def is_replaced_by_copy(session: Session, issue_id: str, member_ids: Iterable[str]) -> bool:
+    """Return True if the company with these IDs gets the current copy instead of a sealed file.
+
+    A late signer does, while the file is unpublished and shows a name or exhibit that was withheld since.
+    """
+    issue, ids = session.get_one(Issue, issue_id), set(member_ids)
+
+    def has_signed(*issues: Issue) -> bool:
+        return any(one.member_id in ids for one in list_signatures(session, *issues, with_withdrawn=True))
+
+    if issue.published_at is not None or has_signed(issue):
+        return False
+    return has_signed(*queries.list_sealed_supplements(session, get_original(session, issue))) and bool(
+        queries.find_removed_names(session, issue, "public") or list_narrowed_exhibits(session, issue)
+    )
 
 
 def get_original(session: Session, issue: Issue) -> Issue:

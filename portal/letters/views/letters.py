@@ -233,6 +233,7 @@ def _render_issue_page(
         "letters/show.html",
         issue=issue,
         editions=editions,
+        copy=db.read(current_copy.find_copy, actor, issue_id=issue_id) if issue.editions else None,
         withdraw=form,
         problems=problems,
         refused=refused,
@@ -250,7 +251,6 @@ def _get_addenda_context(issue_id: str) -> dict[str, object]:
     page = db.read(service.preview_public_letter, actor, issue_id=issue_id)
     return {
         "embargo": page.embargo,
-        "copy": db.read(current_copy.find_copy, actor, issue_id=issue_id),
         "addenda": db.read(service.get_addenda, actor, issue_id=issue_id, name="addressee")
         if actor.is_staff
         else page.addenda,
@@ -331,6 +331,8 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
     the edition's latest archival copy. ``letter.pdf?thumbnail`` is a picture of the first page.
     The public edition also has the files of `_send_related_pdf`.
     """
+    if edition == "public" and kind in {"current.pdf", "original.pdf", "text.pdf"}:
+        return _send_related_pdf(issue_id, kind)
     view, projection = db.read(service.get_edition, current_actor(), issue_id=issue_id, name=edition)
     reference, files = projection["reference"], current_files()
     stem = build_file_name(projection, suffix="", language=current_language())
@@ -339,8 +341,6 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
             return send_thumbnail(view.file_digest, lambda: files.get(view.file_digest))
         case "letter.pdf":
             return send_download(files.get(view.file_digest), f"{stem}.pdf")
-        case "current.pdf" | "original.pdf" | "text.pdf" if edition == "public":
-            return _send_related_pdf(issue_id, kind)
         case "proof":
             proof = db.fetch(verification.get_log_proof, issue_id)
             return send_download(proof.encode(), f"{stem}.tlog-proof", "text/plain")
@@ -370,10 +370,12 @@ def _send_related_pdf(issue_id: str, kind: str) -> Response:
     """Send the current copy (``current.pdf``), or the letter that a supplement joins (``original.pdf``).
 
     ``text.pdf`` is the copy if it has the letter's text and changed signatories, and otherwise the original.
+    A late signer who may not have the original gets the copy for each of them.
     """
     actor, files = current_actor(), current_files()
-    copy = None if kind == "original.pdf" else db.read(current_copy.find_copy, actor, issue_id=issue_id)
-    if kind == "current.pdf" or (copy and copy.kind == "current"):
+    copy = db.read(current_copy.find_copy, actor, issue_id=issue_id)
+    is_text = kind == "text.pdf" and copy and copy.kind == "current"
+    if kind == "current.pdf" or is_text or (copy and copy.replaces_sealed):
         return send_download(*current_copy.render_copy(copy, files.get, actor.language))
     original = db.read(service.get_original_edition, actor, issue_id=issue_id)
     name = build_file_name(original.projection, language=actor.language)
