@@ -5,7 +5,15 @@ from typing import Any
 from urllib.parse import parse_qsl, urlencode
 
 from flask_babel import lazy_gettext as _l
-from wtforms import BooleanField, HiddenField, SelectField, SelectMultipleField, StringField, TextAreaField
+from wtforms import (
+    BooleanField,
+    HiddenField,
+    RadioField,
+    SelectField,
+    SelectMultipleField,
+    StringField,
+    TextAreaField,
+)
 from wtforms.validators import DataRequired, Length, Optional
 from wtforms.widgets import CheckboxInput, ListWidget
 
@@ -107,7 +115,22 @@ def _split_lines(value: object) -> list[str]:
     return str(value or "").strip().splitlines()
 
 
-class MergingForm(Form):
+class SameRecipientForm(Form):
+    """A form that can change a case's address, with the question of `record_address_change`."""
+
+    is_same_recipient = RadioField(
+        _l("Is this the same recipient?"),
+        choices=[("yes", _l("Yes, the recipient is the same")), ("no", _l("No, this is someone else"))],
+        validators=[Optional()],
+    )
+
+    @property
+    def same_recipient_answer(self) -> bool | None:
+        """The answer, or None if the question was not answered."""
+        return {"yes": True, "no": False}.get(self.is_same_recipient.data)
+
+
+class MergingForm(SameRecipientForm):
     """A form that edits a campaign's addressee and keeps what other users saved meanwhile.
 
     ``saved_recipient`` holds the stored values that editing began with, for `merge_stored`.

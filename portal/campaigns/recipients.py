@@ -1,26 +1,20 @@
 """Further recipients and cc entries: lines of plain text that are stored with a campaign's addressee."""
 
-from collections.abc import Iterator, Mapping, Sequence
-from itertools import product
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from portal.campaigns.address_blocks import normalize_blocks, update_blocks
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.i18n.salutations import strip_honorific
-from portal.core.letter.address_blocks import list_all_copies, split_recipients
+from portal.core.letter.address_blocks import split_recipients
 from portal.core.letter.addressee import LIST_KEYS, Addressee, FurtherRecipients
 from portal.core.letter.recipient_lines import get_recipient_lines, list_recipient_blocks
 from portal.lib.company_names import get_legal_key, strip_legal_form
-from portal.lib.name_changes import NameChange, compare_spellings, split_name
+from portal.lib.name_changes import NameChange, compare_spellings
 from portal.members.registry.printing import check_address, check_printable
 
 _DETAILS: Final = ("office", "person", "email")
-_GENERIC_WORDS: Final = frozenset({
-    "agency", "association", "authority", "board", "bureau", "commission", "committee", "company", "council",
-    "department", "federal", "group", "holdings", "international", "ministry", "national", "office",
-})  # fmt: skip
-_MIN_DISTINCTIVE_LENGTH: Final = 4
 MAX_ENTRIES: Final = 20
 MAX_LENGTH: Final = 200
 
@@ -118,92 +112,6 @@ def is_same_or_respelled(one: Addressee, other: Addressee) -> bool:
 def _is_respelled(old: str, new: str) -> bool:
     pairs = ((old, new), (strip_legal_form(old) or old, strip_legal_form(new) or new))
     return any(compare_spellings(*pair) is not NameChange.other for pair in pairs)
-
-
-def _may_be_renamed(one: Addressee, other: Addressee) -> bool:
-    """Return whether an edited name contains its former one, or the reverse, or keeps a distinctive word."""
-    for code in one["names"].keys() & other["names"].keys():
-        first, second = (strip_legal_form(each["names"][code]).split() for each in (one, other))
-        shorter, longer = sorted(map("".join, (first, second)), key=len)
-        common = set(first).intersection(second) - _GENERIC_WORDS
-        is_similar = shorter in longer or any(len(word) >= _MIN_DISTINCTIVE_LENGTH for word in common)
-        if shorter and first != second and is_similar:
-            return True
-    return False
-
-
-def is_replaced(old: Addressee, new: Addressee) -> bool:
-    """Return whether *new* plainly names another organization or person in a language that both have.
-
-    A corrected, fuller or transliterated name does not count.
-    """
-    for code in old["names"].keys() & new["names"].keys():
-        one, other = (split_name(each["names"][code]) for each in (old, new))
-        if _has_latin_letters(one) != _has_latin_letters(other):
-            continue
-        pair: list[Addressee] = [{"names": {code: each["names"][code]}} for each in (old, new)]
-        if not (is_same_or_respelled(*pair) or _may_be_renamed(*pair)):
-            return True
-        one, other = (split_name((each.get("person") or {}).get(code, "")) for each in (old, new))
-        if all((*one, *other)) and _has_latin_letters(one) == _has_latin_letters(other):
-            # A title or a first name may be shared, so only each name's last word is looked for.
-            words = (*product(one[-1:], other), *product(one, other[-1:]))
-            if all(compare_spellings(*each) is NameChange.other for each in words):
-                return True
-    return False
-
-
-def _has_latin_letters(words: Sequence[str]) -> bool:
-    return any(word.isascii() and word.isalpha() for word in words)
-
-
-def describe_removed_lines(lines: Sequence[str]) -> LazyMessage:
-    """Quote a former recipient's *lines*, so that staff can put them back."""
-    return msg("The former recipient’s details were removed: %(lines)s", lines=" / ".join(lines))
-
-
-def describe_removed_details(entered: Addressee, stored: Addressee) -> LazyMessage | None:
-    """Quote the lines that `remove_carried_over` took from *entered*."""
-    kept = {line.strip() for line in (*list_address_lines(stored), *list_all_copies(stored))}
-    lines = (line.strip() for line in (*list_address_lines(entered), *list_all_copies(entered)))
-    removed = [line for line in lines if line and line not in kept]
-    return describe_removed_lines(removed) if removed else None
-
-
-def remove_carried_over(addressee: Addressee, previous: Addressee, *, with_lists: bool) -> Addressee:
-    """Return *addressee* without the details that are still those of *previous*, another organization.
-
-    Its further recipients and copies are removed only *with_lists*. A similar name may be a fuller one for
-    the same organization, so it loses only the email address, which could disclose the letter. Otherwise,
-    only a block that was written for the new recipient stays.
-    """
-    addressee = normalize_addressee(addressee)
-    if _may_be_renamed(addressee, previous):
-        return {**addressee, "email": None} if addressee.get("email") == previous.get("email") else addressee
-    result = addressee.copy()
-    result["names"] = _omit_unchanged(addressee["names"], previous["names"]) or addressee["names"]
-    if office := addressee.get("office"):
-        result["office"] = _omit_unchanged(office, previous.get("office")) or None
-    if person := addressee.get("person"):
-        result["person"] = _omit_unchanged(person, previous.get("person")) or None
-    if address := addressee.get("address"):
-        result["address"] = _omit_unchanged(address, previous.get("address")) or {"en": []}
-    if addressee.get("email") and addressee["email"] == previous.get("email"):
-        result["email"] = None
-    for key in LIST_KEYS:
-        if with_lists and addressee.get(key) == previous.get(key):
-            result.pop(key, None)
-    old, composed = previous.get("blocks", {}), update_blocks(addressee, previous)
-    result["blocks"] = {
-        code: {**block, "cc": []} if with_lists and code in old and block["cc"] == old[code]["cc"] else block
-        for code, block in addressee.get("blocks", {}).items()
-        if not any(code in blocks and block["lines"] == blocks[code]["lines"] for blocks in (old, composed))
-    }
-    return normalize_addressee(result)
-
-
-def _omit_unchanged[T](texts: Mapping[str, T], old: Mapping[str, T] | None) -> dict[str, T]:
-    return {code: text for code, text in texts.items() if text != (old or {}).get(code)}
 
 
 def remove_recipients(addressee: Addressee) -> Addressee:

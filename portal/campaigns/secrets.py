@@ -84,7 +84,9 @@ class SecretSearch:
     @cached_property
     def _indexes(self) -> list[TermIndex]:
         session, campaign_id = self.session, self.campaign_id
-        edition = "addressee" if self.reader == RECIPIENT else "public"
+        # With several recipients, a company may have agreed to be named only to another one.
+        is_trusted = self.reader == RECIPIENT and not session.get_one(Campaign, campaign_id).former_recipients
+        edition = "addressee" if is_trusted else "public"
         secret, public = list_terms(session, campaign_id, edition=edition, is_exhibit=self.is_exhibit)
         if not (self.can_omit or self.is_exhibit):
             secret += list_inherited_terms(session, campaign_id)
@@ -100,14 +102,8 @@ class SecretSearch:
         return indexes
 
 
-def record_source(session: Session, campaign_id: str, source_id: str) -> None:
-    """Record that a letter of the campaign is a copy of one in the campaign *source_id*."""
-    if source_id != campaign_id:
-        session.merge(CampaignSource(campaign_id=campaign_id, source_id=source_id))
-
-
 def list_inherited_terms(session: Session, campaign_id: str) -> tuple[Term, ...]:
-    """Return what is not public in the cases from which this one's letters were copied, however indirectly.
+    """Return what is not public in the cases from which this one or its letters started, however indirectly.
 
     Use them only to ask staff or an officer, because an omission would reveal the earlier choice. Index them
     with this case's public terms, so that one lapses where this case shows it.

@@ -13,13 +13,12 @@ from portal.audit import log
 from portal.campaigns.annex_changes import record_annex_change
 from portal.campaigns.letter_options import LetterOptions, load_letter_options, parse_letter_options
 from portal.campaigns.models import STAGE_TRANSITIONS, Campaign, Participation, Stage, StageMove
+from portal.campaigns.recipient_changes import record_address_change
 from portal.campaigns.recipients import (
     is_name_missing,
-    is_same_or_respelled,
     list_addressee_errors,
     list_recipient_errors,
     normalize_addressee,
-    remove_carried_over,
 )
 from portal.campaigns.secrets import MEMBERS
 from portal.campaigns.sharing import require_shareable
@@ -185,15 +184,14 @@ def update_campaign(
     collects_works: bool | None = None,
     strict: bool | None = None,
     letter_options: LetterOptions | None = None,
-    is_addressee_confirmed: bool = False,
+    is_same_recipient: bool | None = None,
 ) -> CampaignView:
     """Update a campaign. Raises `ValidationError` or `NotFound`.
 
     *collects_works*, *strict*, *letter_options* and the addressee's ``recipients``, ``cc`` and ``blocks``
     keep their values if omitted, except that a changed field replaces its part of a block.
     A letter cannot become a statement, or the reverse, while signatures depend on it.
-    Naming another organization clears the unchanged details, which forms carry over without asking, unless
-    *is_addressee_confirmed*. Further recipients and copies are cleared only once a letter has been sent.
+    A changed address may need *is_same_recipient* (`record_address_change`).
     """
     require_permission(actor, Permission.campaign_edit)
     row = db.lock_row(session, Campaign, campaign_id)
@@ -205,9 +203,7 @@ def update_campaign(
             "has been approved. Cancel signing or start a new letter."
         )
         raise ValidationError([FieldError("statement", message)])
-    if not (is_addressee_confirmed or is_same_or_respelled(addressee, row.addressee)):
-        was_sent = has_live_round(session, campaign_id)
-        addressee = remove_carried_over(addressee, row.addressee, with_lists=was_sent)
+    record_address_change(session, row, addressee, is_same_recipient=is_same_recipient)
     if collects_works is not None and collects_works != row.collects_works:
         check_setting_can_change(session, campaign_id)
         row.collects_works = collects_works

@@ -55,6 +55,24 @@ def has_issued_letter(session: Session, campaign_id: str) -> bool:
     return bool(session.scalar(sa.select(sa.exists().where(*in_case, Round.frozen_at.is_not(None)))))
 
 
+def count_letters(session: Session, campaign_id: str) -> int:
+    """Return the number of the campaign's letters, apart from supplements and discarded ones."""
+    query = sa.select(Letter.supplements).filter_by(campaign_id=campaign_id, abandoned_at=None)
+    return sum(not supplements for supplements in session.scalars(query))
+
+
+def list_sent_addressees(session: Session, campaign_id: str) -> list[Addressee]:
+    """Return the addressees under which the campaign's letters were sent for signature, or corrected."""
+    in_case = Letter.campaign_id == campaign_id, Round.letter_id == Letter.id
+    corrected = session.scalars(
+        sa.select(Correction.addressee).where(*in_case, Correction.round_id == Round.id)
+    )
+    return [
+        *(row.frame["addressee"] for row in _query_frames(session, campaign_id)),
+        *filter(None, corrected),
+    ]
+
+
 def map_issued_addressees(session: Session, *where: sa.ColumnElement[bool]) -> dict[str, Addressee]:
     """Return the addressee that each issued letter prints, by letter id. *where* filters the rounds."""
     query = (

@@ -27,7 +27,7 @@ from portal.campaigns.participation import (
     list_participants,
     may_answer_invitation,
 )
-from portal.campaigns.recipients import describe_removed_details
+from portal.campaigns.recipient_changes import QUESTION_FIELD, OtherRecipientError
 from portal.campaigns.service import STAGE_LABELS
 from portal.campaigns.sharing import is_hidden, is_withheld
 from portal.core.actor import Actor
@@ -35,7 +35,8 @@ from portal.core.digest import digest_of
 from portal.core.errors import ValidationError
 from portal.core.i18n.default_reasons import translate_default_reason
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
-from portal.core.letter.address_blocks import list_block_languages
+from portal.core.ids import new_id
+from portal.core.letter.address_blocks import get_block, list_block_languages
 from portal.core.letter.addressee import Addressee
 from portal.core.permissions import Permission
 from portal.members import names as member_names
@@ -44,7 +45,8 @@ from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.extensions import Extension
 from portal.web.jinja.filters import select_translation
-from portal.web.responses import flash_and_redirect, flash_message
+from portal.web.responses import flash_and_redirect
+from portal.web.unsent_forms import store_entries
 
 current_stage_hook = Extension[Callable[[Session, Actor, str], object]]("rensho-current-stage")
 """Finds the stage of the letter that the actor's company is asked to answer in a campaign, if any."""
@@ -113,11 +115,13 @@ def edit(campaign_id: str) -> ResponseReturnValue:
         form.remember_stored(_read_stored_fields(campaign))
     elif form.validate_on_submit():
         try:
-            with form.catch_errors(ValidationError, inline=False):
-                if notice := db.run(_save_settings, current_actor(), campaign_id=campaign_id, form=form):
-                    flash_message(notice)
+            with form.catch_errors(ValidationError, excluding=OtherRecipientError, inline=False):
+                db.run(_save_settings, current_actor(), campaign_id=campaign_id, form=form)
                 saved = msg("Letter settings saved.")
                 return flash_and_redirect(saved, "status.index", campaign_id=campaign_id)
+        except OtherRecipientError:
+            address = "\n".join(get_block(form.read_addressee(), current_language())["lines"])
+            return write_to_someone_else(campaign_id, addressee=address, cc=form.cc.data or "")
         except _BlockNotShownError as error:
             preview, form.shown_addressee.data = error.addressee, digest_of(error.addressee)
     page = render_template(
@@ -131,12 +135,17 @@ def edit(campaign_id: str) -> ResponseReturnValue:
     return page, form.status_code
 
 
-def _save_settings(
-    session: Session, actor: Actor, *, campaign_id: str, form: CampaignForm
-) -> LazyMessage | None:
-    """Save the form, keeping what others changed since its page was opened. Raises `ValidationError`.
+def write_to_someone_else(campaign_id: str, **entries: str) -> ResponseReturnValue:
+    """Lead to Write to someone else, with *entries* in the fields of those names."""
+    form_id = new_id()
+    store_entries(digest_of([url_for("sending.new"), form_id]), entries)
+    return redirect(url_for("sending.new", source=campaign_id, form_id=form_id), 303)
 
-    Return a notice if details of a former recipient were removed. Raises `_BlockNotShownError`.
+
+def _save_settings(session: Session, actor: Actor, *, campaign_id: str, form: CampaignForm) -> None:
+    """Save the form, keeping what others changed since its page was opened.
+
+    Raises `ValidationError` and `_BlockNotShownError`.
     """
     service.lock_campaign(session, campaign_id)
     campaign = service.get_campaign(session, actor, campaign_id)
@@ -146,18 +155,21 @@ def _save_settings(
     shown = RecipientForm(None, data=_to_form_data(campaign), meta={"csrf": False}).read_addressee()
     if values["addressee"]["address"] == shown["address"]:
         values["addressee"]["address"] = campaign.addressee.get("address") or {}
-    saved = service.update_campaign(session, actor, campaign_id=campaign_id, **values)
+    saved = service.update_campaign(
+        session, actor, campaign_id=campaign_id, is_same_recipient=form.same_recipient_answer, **values
+    )
     is_replaced = saved.addressee.get("blocks") != campaign.addressee.get("blocks") and not saved.is_statement
     if is_replaced and form.shown_addressee.data != digest_of(saved.addressee):
         raise _BlockNotShownError(saved.addressee)
-    return describe_removed_details(values["addressee"], saved.addressee)
 
 
 def _read_stored_fields(campaign: service.CampaignView) -> dict[str, Any]:
     """Return the value of each visible field on a newly opened settings page."""
     form = CampaignForm(None, data=_to_form_data(campaign), meta={"csrf": False})
     form.show_letter_options(campaign.letter_options)
-    return {field.name: field.data for field in form if not field.flags.hidden}
+    return {
+        field.name: field.data for field in form if not field.flags.hidden and field.name != QUESTION_FIELD
+    }
 
 
 @route(bp, "/campaigns/<campaign_id>", Permission.campaign_read)

@@ -8,9 +8,8 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.campaigns.address_blocks import normalize_blocks
-from portal.campaigns.recipients import is_replaced, is_same_or_respelled
 from portal.core.actor import Actor
-from portal.core.letter.address_blocks import get_block
+from portal.core.letter.address_blocks import get_block, is_same_address
 from portal.core.letter.addressee import AddressBlock, Addressee
 from portal.drafting.address_fields import derive_addressee, get_field_language
 
@@ -31,38 +30,34 @@ def get_editable_blocks(addressee: Addressee, languages: Iterable[str]) -> dict[
     return {code: get_block(addressee, code) for code in languages}
 
 
-def change_blocks(stored: Addressee, entered: Mapping[str, AddressBlock]) -> Addressee:
+def change_blocks(
+    stored: Addressee, entered: Mapping[str, AddressBlock], *, is_same_recipient: bool | None = None
+) -> Addressee:
     """Return the addressee with the *entered* blocks, and with its fields derived again.
 
-    If any of them names another organization, the email address and all other languages are removed.
-    An address that was left unchanged is cleared if another language's now has a different recipient.
+    The case's other languages, which the user cannot see here, stay only if the address or its recipient is
+    the same. A name's translation also stays as long as that name does.
     """
-    before = get_editable_blocks(stored, entered)
-    if entered == before:
+    if entered == get_editable_blocks(stored, entered):
         return stored
-    pairs = [
-        (derive_addressee({code: before[code]}, stored), derive_addressee({code: block}, stored))
-        for code, block in entered.items()
-        if block["lines"] and before[code]["lines"]
-    ]
-    if any(is_replaced(*pair) for pair in pairs):
-        entered = {
-            code: {**block, "lines": []} if block["lines"] == before[code]["lines"] else block
-            for code, block in entered.items()
-        }
     result = derive_addressee(entered, stored)
-    if not all(is_same_or_respelled(*pair) for pair in (*pairs, (stored, result))):
-        return {**result, "email": None}
-    # A language that the letter lacks may be that of another letter in the case.
-    others = {code: block for code, block in stored.get("blocks", {}).items() if code not in entered}
-    result = derive_addressee({**entered, **others}, stored)
-    shown = set(map(get_field_language, entered))
-    translations = {code: name for code, name in stored["names"].items() if code not in shown}
-    return {**result, "names": {**translations, **result["names"]}, "email": stored.get("email")}
+    if is_same := is_same_recipient or is_same_address(stored, result):
+        others = {code: block for code, block in stored.get("blocks", {}).items() if code not in entered}
+        result = derive_addressee({**entered, **others}, stored)
+    if is_same or result["names"].items() <= stored["names"].items():
+        shown = set(map(get_field_language, entered))
+        translations = {code: name for code, name in stored["names"].items() if code not in shown}
+        result["names"] = {**translations, **result["names"]}
+    return {**result, "email": stored.get("email")}
 
 
 def save_addressee(
-    session: Session, actor: Actor, campaign: campaigns.CampaignView, addressee: Addressee
+    session: Session,
+    actor: Actor,
+    campaign: campaigns.CampaignView,
+    addressee: Addressee,
+    *,
+    is_same_recipient: bool | None = None,
 ) -> None:
     """Store the addressee as it is given. Lock the campaign before loading it. Raises `ValidationError`."""
     campaigns.update_campaign(
@@ -73,7 +68,7 @@ def save_addressee(
         addressee=addressee,
         summary=campaign.summary,
         order_rule=campaign.order_rule,
-        is_addressee_confirmed=True,
+        is_same_recipient=is_same_recipient,
     )
 
 
@@ -86,7 +81,9 @@ def move_blocks(session: Session, actor: Actor, campaign_id: str, languages: Map
         new: block for old, block in stored.get("blocks", {}).items() if (new := languages.get(old, old))
     }
     if blocks != stored.get("blocks") and (moved := derive_addressee(blocks, stored))["names"]:
-        save_addressee(session, actor, campaign, {**moved, "email": stored.get("email")})
+        save_addressee(
+            session, actor, campaign, {**moved, "email": stored.get("email")}, is_same_recipient=True
+        )
 
 
 def merge_lines(base: str, ours: str, theirs: str) -> str | None:

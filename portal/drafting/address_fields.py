@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import takewhile
 from typing import Final
 
-from portal.campaigns.recipients import MAX_LENGTH, is_same_or_respelled, parse_recipients
+from portal.campaigns.recipients import MAX_LENGTH, parse_recipients
 from portal.core.i18n.messages import get_localized_text
 from portal.core.i18n.salutations import PERSON_HONORIFIC, add_honorific, strip_honorific
 from portal.core.letter.address_blocks import PERSONAL_OFFICE, split_recipients
@@ -93,8 +93,9 @@ def _split_at_name(lines: Sequence[str], known: str, guess: str) -> tuple[list[s
     """
     end = next((number for number, line in enumerate(lines, 1) if has_honorific(line)), 0)
     head = list(reversed(lines[:end])) if end else list(lines)
-    matches = (is_same_or_respelled({"names": {"": line}}, {"names": {"": known}}) for line in head[:3])
-    index = next((number for number, is_match in enumerate(matches) if is_match), 0)
+    index = next(
+        (number for number, line in enumerate(head[:3]) if known in {line, strip_honorific(line)}), 0
+    )
     if end:
         index = index or _find_japanese_organization(head)
         return head[:index], head[index], [*reversed(head[index + 1 :]), *lines[end:]]

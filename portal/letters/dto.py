@@ -79,6 +79,8 @@ class IssueView:
     ended_at: datetime | None = None
     has_original_ended: bool = False
     """Whether this is a supplement to a letter that was withdrawn or superseded."""
+    recipient_group: int = 0
+    """0, unless the letter is to a former recipient of its case (`CampaignView.get_recipient_group`)."""
 
     @property
     def is_in_force(self) -> bool:

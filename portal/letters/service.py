@@ -577,6 +577,7 @@ def build_issue_view(session: Session, row: Issue, *, only: Edition | None = Non
     copies = get_latest_copies(session, row.id) if editions and not only else {}
     cited = editions[0].projection.get("supplements") if editions else None
     original = queries.get_issue_by_reference(session, cited["reference"]) if cited else None
+    campaign = campaigns.load_campaign(session, row.campaign_id)
     return IssueView(
         id=row.id,
         letter_id=row.letter_id,
@@ -591,6 +592,7 @@ def build_issue_view(session: Session, row: Issue, *, only: Edition | None = Non
         successor=row.successor,
         ended_at=row.ended_at,
         has_original_ended=original is not None and original.state not in IN_FORCE_STATES,
+        recipient_group=campaign.get_recipient_group(editions[0].projection["addressee"]) if editions else 0,
         editions=tuple(
             _build_edition_view(edition_row, copies.get(edition_row.edition)) for edition_row in editions
         ),

@@ -1,23 +1,21 @@
-"""Start a new case from an earlier letter, with its settings and its companies' current signers."""
+"""Start a new case from an earlier letter or case, with its settings and its companies' current signers."""
 
-from collections.abc import Mapping
+from collections.abc import Collection
 from dataclasses import replace
 
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.sources import record_source
 from portal.core.actor import Actor
+from portal.core.letter.address_blocks import is_same_address
 from portal.core.letter.addressee import Addressee
 from portal.drafting import service as drafting
-from portal.drafting.follow_ups import list_supplement_ids
 from portal.drafting.readdressing import get_letter_addressee
-from portal.letters.service import find_letter_issue
+from portal.evidence.copies import copy_exhibits
+from portal.lib.storage.store import FileStore
 from portal.members.member_merge import map_merged_ids
 from portal.sending import drafts, terms
-from portal.sending.matching import inspect_signers
-from portal.sending.signers import Signer
-from portal.signoffs.requests.service import get_latest_signers, list_letter_requests
-from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 
 
 def copy_with_settings(
@@ -43,35 +41,32 @@ def copy_with_settings(
         strict=source.strict,
     )
     options = source.letter_options
-    if campaign.addressee["names"] != source.addressee["names"]:
-        options = replace(options, recipient_language="")
-    if campaign.addressee["names"] != get_letter_addressee(session, original)["names"]:
-        options = replace(options, cites_list=False)
+    if not is_same_address(campaign.addressee, get_letter_addressee(session, original)):
+        options = replace(options, recipient_language="", cites_list=False)
     issuers = {merged.get(key, key) for key in source.issuers}
     campaigns.set_letter_options(session, actor, campaign_id=campaign.id, options=options, issuers=issuers)
-    drafts.store_signers(session, letter.id, _list_signers(session, actor, original, merged))
+    drafts.store_signers(session, letter.id, drafts.list_copied_signers(session, actor, original, merged))
     terms.copy_terms(session, actor, source_id=letter_id, letter_id=letter.id, merged=merged)
     return letter
 
 
-def _list_signers(
-    session: Session, actor: Actor, original: drafting.LetterView, merged: Mapping[str, str]
-) -> list[Signer]:
-    """Return a signer for each remaining member that was asked, so the list reveals nobody's answer."""
-    planned = inspect_signers(session, actor, original, drafts.list_planned_signers(session, original.id))
-    issue, asked = find_letter_issue(session, original.id), set[str]()
-    supplement_ids = list_supplement_ids(session, original.campaign_id, issue.reference) if issue else []
-    for letter_id in (original.id, *supplement_ids):
-        asked.update(list_letter_requests(session, actor, letter_id=letter_id))
-        for view in list_letter_rounds(session, letter_id)[:1]:
-            asked |= {line.member_id for line in get_roll(session, view.id)}
-    if not (asked or planned):
-        asked.update(get_latest_signers(session, actor, campaign_id=original.campaign_id))
-    listed = {match.key: replace(match.signer, member_id=match.key) for match in planned if match.member}
-    member_ids = {merged.get(key, key) for key in (*asked, *listed)}
-    current = [
-        signer if signer.email or signer.member_id in asked else listed.get(signer.member_id or "", signer)
-        for signer in drafts.suggest_signers(session, actor)
-        if signer.member_id in member_ids
-    ]
-    return [*current, *(match.signer for match in planned if not match.member)]
+def link_case(
+    session: Session,
+    actor: Actor,
+    campaign_id: str,
+    source: campaigns.CampaignView,
+    *,
+    exhibit_ids: Collection[str],
+    files: FileStore,
+) -> None:
+    """Make a new case the *source*'s letter to someone else, with the chosen exhibits.
+
+    It inherits the questions about secrets and any Strict assurance. `drafts.list_signers` ticks the same
+    companies.
+    """
+    record_source(session, campaign_id, source.id, is_linked=True)
+    if source.strict:
+        campaign = campaigns.load_campaign(session, campaign_id)
+        unchanged = {key: getattr(campaign, key) for key in ("title", "addressee", "summary", "order_rule")}
+        campaigns.update_campaign(session, actor, campaign_id=campaign_id, strict=True, **unchanged)
+    copy_exhibits(session, actor, source_id=source.id, campaign_id=campaign_id, ids=exhibit_ids, files=files)

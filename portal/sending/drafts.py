@@ -15,6 +15,7 @@ from portal.campaigns import service as campaigns
 from portal.campaigns.declines import list_declined_members
 from portal.campaigns.participation import has_joined
 from portal.campaigns.recipients import normalize_addressee
+from portal.campaigns.sources import find_linked_source
 from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import LANGUAGES, get_localized_text, msg
 from portal.core.letter.addressee import Addressee
@@ -22,7 +23,7 @@ from portal.core.letter.statements import is_statement
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.address_fields import derive_addressee
-from portal.drafting.follow_ups import list_supplement_ids
+from portal.drafting.follow_ups import list_active_letters, list_supplement_ids
 from portal.drafting.imports import service as imports
 from portal.drafting.imports.reader import ImportedLetter
 from portal.drafting.readdressing import get_letter_addressee
@@ -190,8 +191,8 @@ def list_planned_signers(session: Session, letter_id: str) -> tuple[Signer, ...]
 def list_signers(session: Session, actor: Actor, *, letter_id: str) -> tuple[Signer, ...]:
     """Return the stored list, and the current signer of each company that it lacks and that is still ticked.
 
-    A supplement that has not been sent starts with `list_late_signers`, and a follow-up with the signers of
-    the case's issued letters.
+    A supplement that has not been sent starts with `list_late_signers`, a follow-up with the signers of the
+    case's issued letters, and a letter to someone else with those of the case that it started from.
     """
     require_permission(actor, Permission.round_open)
     letter, planned = drafting.load_letter(session, letter_id), list_planned_signers(session, letter_id)
@@ -199,11 +200,56 @@ def list_signers(session: Session, actor: Actor, *, letter_id: str) -> tuple[Sig
         is_sent = any(view.leads_to_letter for view in list_letter_rounds(session, letter_id))
         return planned if planned or is_sent else list_late_signers(session, actor, letter=letter)
     asked_ids = set(requests.list_letter_requests(session, actor, letter_id=letter_id))
+    if not (asked_ids or planned):
+        is_first = letter.number == 1
+        return (
+            _list_source_signers(session, actor, letter)
+            if is_first
+            else list_continuing_signers(session, letter)
+        )
     if not asked_ids:
-        return planned if planned or letter.number == 1 else list_continuing_signers(session, letter)
+        return planned
     if planned:
         asked_ids -= {match.key for match in inspect_signers(session, actor, letter, planned)}
     return (*planned, *_build_signers(session, letter, {key: key for key in asked_ids}))
+
+
+def _list_source_signers(session: Session, actor: Actor, letter: drafting.LetterView) -> tuple[Signer, ...]:
+    """Return the signers of the companies that were asked in a linked case, unless staff unticked them."""
+    if (source_id := find_linked_source(session, letter.campaign_id)) is None:
+        return ()
+    merged = map_merged_ids(session)
+    rows = [row for row in list_active_letters(session, source_id) if not row.supplements]
+    signers = {
+        signer.member_id: signer
+        for row in rows
+        for signer in list_copied_signers(session, actor, drafting.load_letter(session, row.id), merged)
+        if signer.email and signer.member_id and signer.member_id not in letter.unticked
+    }
+    return tuple(signers.values())
+
+
+def list_copied_signers(
+    session: Session, actor: Actor, original: drafting.LetterView, merged: Mapping[str, str]
+) -> list[Signer]:
+    """Return a signer for each remaining member that was asked, so the list reveals nobody's answer."""
+    planned = inspect_signers(session, actor, original, list_planned_signers(session, original.id))
+    issue, asked = find_letter_issue(session, original.id), set[str]()
+    supplement_ids = list_supplement_ids(session, original.campaign_id, issue.reference) if issue else []
+    for letter_id in (original.id, *supplement_ids):
+        asked.update(requests.list_letter_requests(session, actor, letter_id=letter_id))
+        for view in list_letter_rounds(session, letter_id)[:1]:
+            asked |= {line.member_id for line in get_roll(session, view.id)}
+    if not (asked or planned):
+        asked.update(requests.get_latest_signers(session, actor, campaign_id=original.campaign_id))
+    listed = {match.key: replace(match.signer, member_id=match.key) for match in planned if match.member}
+    member_ids = {merged.get(key, key) for key in (*asked, *listed)}
+    current = [
+        signer if signer.email or signer.member_id in asked else listed.get(signer.member_id or "", signer)
+        for signer in suggest_signers(session, actor)
+        if signer.member_id in member_ids
+    ]
+    return [*current, *(match.signer for match in planned if not match.member)]
 
 
 def list_continuing_signers(session: Session, letter: drafting.LetterView) -> tuple[Signer, ...]:

@@ -22,6 +22,8 @@ from wtforms.widgets import CheckboxInput
 from portal import db
 from portal.campaigns.forms import ORDER_LABELS, LetterOptionsForm
 from portal.campaigns.letter_options import CONTACT_FIELDS
+from portal.campaigns.recipient_changes import QUESTION_FIELD
+from portal.campaigns.service import CampaignView
 from portal.core.permissions import Permission
 from portal.drafting.forms.addressed_letter import AddressedLetterForm
 from portal.drafting.imports.letterhead import Letterhead, guess_postal_address
@@ -61,7 +63,12 @@ class LetterForm(AddressedLetterForm):
     collects_works = BooleanField(_l("Collect works lists"))
     check_parts = BooleanField(_l("Let me check the parts first"))
     own_address = TextAreaField(_l("Your association’s address (optional)"), validators=[Length(max=1_000)])
+    exhibits = SelectMultipleField(
+        _l("Exhibits to attach (optional)"), option_widget=CheckboxInput(), validate_choice=False
+    )
 
+    source: CampaignView | None = None
+    """The case from which Write to someone else was opened."""
     offers_address = False
     """Whether the parts page shows ``own_address``."""
 
@@ -72,8 +79,9 @@ class LetterForm(AddressedLetterForm):
         return [" ".join(line.split()) for line in lines] if self.offers_address and self.was_reviewed else []
 
     def validate_addressee(self, field: TextAreaField) -> None:
-        """Require a recipient for a template. Any other letter may be a statement, or have its own."""
-        if self.start.data == "template" and not (field.data or "").strip():
+        """Require a recipient for a template, and for a copy to someone else. A text may have its own."""
+        is_needed = self.start.data == "template" or (self.source and self.start.data == "copy")
+        if is_needed and not (field.data or "").strip():
             raise StopValidation(_l("Enter the letter’s recipient."))
 
     def validate_own_address(self, _field: TextAreaField) -> None:
@@ -114,7 +122,12 @@ class LetterForm(AddressedLetterForm):
 
     @property
     def needs_input(self) -> bool:
-        """Whether the subject is missing, or the user has not seen that the text would be a statement."""
+        """Whether the subject is missing, or the user has not seen that the text would be a statement.
+
+        A text that was first entered for another case is shown again, with this page's choices.
+        """
+        if QUESTION_FIELD in request.form:
+            return True
         saw_statement = self.was_reviewed and not request.form.get("addressee", "").strip()
         return super().needs_input or not (self.addressee.data or saw_statement)
 
@@ -153,6 +166,7 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, ReplacementForm):
         _l("Order of signatories"), choices=list(ORDER_LABELS.items()), validate_choice=False
     )
     accept_moved_annexes = BooleanField(_l("Keep these references to annexes"))
+    accept_address = BooleanField(_l("These lines are right for the new address"))
     copy_colleagues = BooleanField(_l("Copy companies’ colleagues"), default=True)
     appoint = SelectMultipleField(validate_choice=False)
     issuers = SelectMultipleField(

@@ -22,7 +22,7 @@ def get_next_step(board: CampaignStatus, person_id: str | None = None) -> TodoIt
         return build_campaign_todo(
             board,
             msg("Write or upload the letter."),
-            "drafting.new",
+            "sending.another",
             msg("Write letter"),
             Permission.letter_create,
         )

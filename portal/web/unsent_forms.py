@@ -6,6 +6,7 @@ codes and confirmations are never kept. `static/js/52-unsent-entries.js` posts t
 
 import json
 import secrets
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Final
 
@@ -20,7 +21,9 @@ from portal.web.installation import current_temp_files
 
 _SESSION_KEY: Final = "review_entries"
 _MAX_FORMS: Final = 8
-_NOT_KEPT: Final = frozenset({"seen", "do", "accept_typed_signatories", "accept_moved_annexes"})
+_NOT_KEPT: Final = frozenset(
+    {"seen", "do", "accept_typed_signatories", "accept_moved_annexes", "accept_address"}
+)
 
 
 def write_entries(entries: Any, *, max_bytes: int | None = None) -> str | None:
@@ -54,6 +57,11 @@ def store_form(key: str, *, omit: str = "") -> None:
         for name, values in request.form.lists()
         if name not in {*_NOT_KEPT, omit} and is_preserved(request.endpoint, name)
     }
+    store_entries(key, fields)
+
+
+def store_entries(key: str, fields: Mapping[str, Any]) -> None:
+    """Keep the values of *fields* for `load_form`."""
     # The earlier file stays, because a reload can overtake this request and still name it.
     others = [pair for pair in session.get(_SESSION_KEY, ()) if pair[0] != key]
     session[_SESSION_KEY] = [*others, (key, write_entries(fields))][-_MAX_FORMS:]

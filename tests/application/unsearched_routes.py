@@ -22,7 +22,7 @@ _BY_REASON = {
     """,
     "It writes the letter. Review lists the secrets in it, and the officer must keep each one.": """
         correspondence.follow_up drafting.brief_begin drafting.brief_look drafting.brief_step drafting.edit
-        drafting.new sending.new v1.create_draft v1.edit_text v1.replace_draft
+        sending.another sending.new v1.create_draft v1.edit_text v1.replace_draft
     """,
     "It takes only an image, which cannot be searched.": "drafting.upload_image",
     "It starts a case, which has no secrets yet.": "v1.create_campaign",

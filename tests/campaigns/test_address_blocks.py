@@ -1,17 +1,14 @@
-"""Each language has its own address block, which never outlives its recipient."""
+"""Each language has its own address block."""
 
 import pytest
 
 from portal.campaigns.recipients import (
     is_name_missing,
-    is_same_or_respelled,
-    is_same_organization,
     list_recipient_errors,
     normalize_addressee,
-    remove_carried_over,
     remove_recipients,
 )
-from portal.core.letter.address_blocks import get_block, list_block_lines, list_copies
+from portal.core.letter.address_blocks import get_block, is_same_address, list_block_lines, list_copies
 from portal.drafting.sent_drafts import omit_addresses
 from portal.signoffs.emails import list_recipients
 from tests.support.campaigns import ADDRESSEE, BLOCKS, FIELDS, with_block
@@ -68,18 +65,19 @@ def test_statement_keeps_only_the_copies():
     assert is_name_missing({**statement, "blocks": BLOCKS})
 
 
-def test_another_organization_inherits_no_block():
-    renamed = normalize_addressee({**FIELDS, "names": {"en": "Vantix Ltd", "ja": "港湾局"}}, ADDRESSEE)
-    assert "blocks" not in remove_carried_over(renamed, ADDRESSEE, with_lists=False)
-    written = {**with_block("en", lines=["Vantix Ltd"]), "names": renamed["names"]}
-    kept = remove_carried_over(written, ADDRESSEE, with_lists=True)
-    assert kept["blocks"] == {"en": {"lines": ["Vantix Ltd"], "cc": []}}
-
-
-@pytest.mark.parametrize("is_same", [is_same_organization, is_same_or_respelled])
-def test_block_for_another_organization_is_not_the_same_recipient(is_same):
-    assert is_same(ADDRESSEE, FIELDS)
-    assert not is_same(ADDRESSEE, with_block("ja", lines=["株式会社ルモラ 御中"]))
+@pytest.mark.parametrize(
+    ("other", "is_same"),
+    [
+        (with_block("en", cc=["Ida Clerk"]), True),
+        ({**ADDRESSEE, "blocks": {"en": BLOCKS["en"]}}, True),
+        (with_block("en", lines=[*BLOCKS["en"]["lines"], "Leith"]), False),
+        (with_block("ja", lines=["株式会社ルモラ 御中"]), False),
+        ({**ADDRESSEE, "blocks": {"fr": BLOCKS["en"]}}, False),
+        ({"names": {}}, False),
+    ],
+)
+def test_addresses_are_the_same_only_if_every_shared_language_prints_the_same_lines(other, is_same):
+    assert (is_same_address(ADDRESSEE, other), is_same_address(other, ADDRESSEE)) == (is_same, is_same)
 
 
 def test_emails_name_further_recipients_in_each_language():
@@ -90,10 +88,3 @@ def test_sent_draft_records_each_languages_readers_but_no_postal_address():
     blocks = omit_addresses(ADDRESSEE)["blocks"]
     assert blocks["en"]["lines"] == ["Jane Holloway", "Port Authority", "", "River Board"]
     assert blocks["ja"]["cc"] == ["渡船協議会"]
-
-
-@pytest.mark.parametrize("name", ["Cloud Labs Holdings", "Ministry of Culture"])
-def test_new_recipient_does_not_inherit_the_email_address(name):
-    previous = {"names": {"en": "Cloud Labs"}, "address": {"en": []}, "email": "legal@cloud.example"}
-    changed = remove_carried_over(previous | {"names": {"en": name}}, previous, with_lists=False)
-    assert not changed.get("email")

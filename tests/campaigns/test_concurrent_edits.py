@@ -27,7 +27,7 @@ class Tabs:
         values = Page(page).read_button("Save").values
         if "text_en" in values:  # A browser drops the first line break of a text area.
             values["text_en"] = values["text_en"].lstrip()
-        values |= fields
+        values |= {"is_same_recipient": "yes", **fields}
         data = {name: value for name, value in values.items() if value is not None}
         return self.draft.staff.post(page.request.path, data=data)
 

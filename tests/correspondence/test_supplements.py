@@ -42,7 +42,13 @@ def test_late_joiner_signs_the_original_text_and_addressee_and_counts_once(issue
         "summary": {},
         "order_rule": "gojuon",
     }
-    db.run(campaigns.update_campaign, scenario.staff, campaign_id=scenario.campaign_id, **changes)
+    db.run(
+        campaigns.update_campaign,
+        scenario.staff,
+        campaign_id=scenario.campaign_id,
+        is_same_recipient=True,
+        **changes,
+    )
     scenario.withdraw(2)
     assert issued.start_supplement() == issued.start_supplement()
     second = issued.issue_with(3, 4)

@@ -22,7 +22,6 @@ from tests.defaults.jobs import (
 JOBS = [
     editions.SendWithCopy,
     editions.FollowUpPublicFiling,
-    editions.NameAnotherRecipient,
     roll.SendWithoutUntickedCompany,
     hidden_rows.UploadFilteredWorks,
     hidden_rows.ImportFilteredMembers,

@@ -43,6 +43,7 @@ def build_body(name):
             "has_left": True,
         },
         "edit_campaign": {
+            "is_same_recipient": True,
             "title": in_both_languages("Tolls"),
             "summary": in_both_languages("They are too high"),
             "addressee": {
@@ -210,7 +211,7 @@ def test_field_cannot_change_while_its_language_has_a_block(fill):
     assert campaign.send({"addressee": {"blocks": {"ja": {"line": []}}}}).status_code == 400
 
 
-def test_block_for_another_organization_replaces_the_fields_and_clears_the_email(fill):
+def test_changed_block_replaces_the_fields_and_needs_every_language(fill):
     campaign = fill("edit_campaign")
     blocks = {"en": {"lines": ["Toll Board", "9 Weir Road"]}, "ja": {"lines": ["Toll Board の件"]}}
     moved = campaign.send({"addressee": {"blocks": blocks}}).json["addressee"]
@@ -223,7 +224,7 @@ def test_block_for_another_organization_replaces_the_fields_and_clears_the_email
     response = campaign.send({"addressee": {"blocks": other}})
     assert [problem["where"] for problem in response.json["problems"]] == ["addressee.blocks.ja"]
     changed = campaign.send({"addressee": {"blocks": other | {"ja": {}}}}).json["addressee"]
-    assert (changed["names"], changed["email"], [*changed["blocks"]]) == ({"en": "Vantix Ltd"}, None, ["en"])
+    assert (changed["names"], [*changed["blocks"]]) == ({"en": "Vantix Ltd"}, ["en"])
 
 
 @pytest.mark.variation

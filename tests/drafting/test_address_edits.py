@@ -12,38 +12,16 @@ BLOCKS = {
 STORED = {**derive_addressee(BLOCKS), "email": "dana@tidal.example"}
 
 
-@pytest.mark.parametrize(
-    ("address", "name", "is_same"),
-    [
-        ("Dr Dana Rowe\nTidal Data, Inc.\n9 Dock Road", "Tidal Data, Inc.", True),
-        ("Ms Dana Roe\nOrvane Ltd\n4 Quay Road", "Orvane Ltd", False),
-    ],
-)
-def test_another_organization_clears_the_email_address(address, name, is_same):
-    entered = {"en": parse_block(address, None)}
-    for blocks in (entered, BLOCKS | entered):
-        changed = change_blocks(STORED, blocks)
-        assert (changed["names"]["en"], changed["email"]) == (name, STORED["email"] if is_same else None)
-    assert ("ja" in change_blocks(STORED, entered)["blocks"]) is is_same
+def test_editing_one_language_clears_nothing_else():
+    entered = BLOCKS | {"en": parse_block("Orvane Ltd\n4 Quay Road", None)}
+    changed = change_blocks(STORED, entered)
+    assert (changed["blocks"], changed["email"]) == (entered, STORED["email"])
 
 
-@pytest.mark.parametrize(
-    ("code", "address", "is_kept"),
-    [
-        ("en", "Ms Dana Roe/Orvane Ltd/4 Quay Road", False),
-        ("en", "Ms Dana Voss/Tidal Data, Inc./4 Quay Road", False),
-        ("ja", "Orvane Ltd 御中", False),
-        ("en", "Dr Rowe/Tidal Data, Inc./9 Dock Road", True),
-        ("en", "Tidal Data Holdings, Inc./4 Quay Road", True),
-        ("ja", "タイダル・データ株式会社 御中", True),
-    ],
-)
-@pytest.mark.variation
-def test_another_recipient_clears_the_unchanged_language(code, address, is_kept):
-    (other,) = BLOCKS.keys() - {code}
-    entered = BLOCKS | {code: parse_block(address.replace("/", "\n"), None)}
-    expected = entered if is_kept else entered | {other: {**BLOCKS[other], "lines": []}}
-    assert get_editable_blocks(change_blocks(STORED, entered), BLOCKS) == expected
+@pytest.mark.parametrize("answer", [True, False, None])
+def test_language_that_the_letter_lacks_stays_only_for_the_same_recipient(answer):
+    changed = change_blocks(STORED, {"en": parse_block("Orvane Ltd", None)}, is_same_recipient=answer)
+    assert ("ja" in changed["blocks"], "ja" in changed["names"]) == (bool(answer), bool(answer))
 
 
 def test_new_postal_address_keeps_the_fields_that_were_typed():

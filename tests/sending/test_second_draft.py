@@ -73,7 +73,8 @@ def test_company_is_told_that_the_recipient_changed_since_its_draft(app, office)
         ({"recipients": ["Toll Board"]}, True),
         ({"person": {"en": "Noel Marsh"}}, True),
         ({"names": {}, "person": None}, True),
-        ({"address": {"en": ["1 Quay Street"]}, "office": {"en": "Minister"}}, False),
+        ({"office": {"en": "Minister"}}, True),
+        ({"address": {"en": ["1 Quay Street"]}}, False),
         ({"names": {"en": "Ministry", "ja": "港湾省"}, "email": "office@ministry.example"}, False),
     ],
 )

@@ -46,7 +46,8 @@ def test_simple_letter_links_to_no_duplicate_and_keeps_every_action(site):
     assert "Passed checks" in follow(staff, status, "Revisions", "Draft checks")
     assert "Change stage" in follow(staff, status, "Correspondence", "Next steps", "Stages")
     assert "Clause library" in follow(staff, status, "Settings", "Clause library")
-    assert "New letter" in follow(staff, status, "Add a related letter")
+    assert "This letter is for" in follow(staff, status, "Write another letter")
+    assert "starts a new case" in follow(staff, status, "Write to someone else")
     details = follow(staff, status, "Show all actions and details")
     assert "Quorum and answer details" in details
     assert (details.count("Record withdrawal"), details.count("Void signature")) == (1, 1)

@@ -4,6 +4,8 @@ from dataclasses import dataclass
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.models import Campaign
+from portal.campaigns.signing_rounds import list_sent_addressees
 from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
@@ -53,7 +55,7 @@ def create_actors() -> Actors:
 
 
 def change_recipient(actor, campaign_id, **details):
-    """Replace some of the details of the campaign's addressee."""
+    """Replace some of the details of the campaign's addressee, for the same recipient."""
     db.run(update_addressee, actor, campaign_id, **details)
 
 
@@ -61,5 +63,20 @@ def update_addressee(session, actor, campaign_id, **details):
     old = campaigns.get_campaign(session, actor, campaign_id)
     unchanged = {"title": old.title, "summary": old.summary, "order_rule": old.order_rule}
     campaigns.update_campaign(
-        session, actor, campaign_id=old.id, addressee={**old.addressee, **details}, **unchanged
+        session,
+        actor,
+        campaign_id=old.id,
+        addressee={**old.addressee, **details},
+        is_same_recipient=True,
+        **unchanged,
     )
+
+
+def move_to_recipient(campaign_id, name):
+    """Give a case another recipient as release 3.0 could, and group its letters as the upgrade does."""
+    with db.transaction() as session:
+        row = session.get_one(Campaign, campaign_id)
+        groups = row.former_recipients or []
+        sent = list_sent_addressees(session, campaign_id)
+        row.former_recipients = [*groups, [one for one in sent if not any(one in group for group in groups)]]
+        row.addressee = {"names": {"en": name}}

@@ -32,11 +32,11 @@ from portal.campaigns import service as campaigns
 from portal.campaigns.address_blocks import normalize_blocks
 from portal.campaigns.models import Stage
 from portal.campaigns.participation import invite_members
-from portal.campaigns.recipients import is_same_or_respelled, list_address_lines, normalize_addressee
+from portal.campaigns.recipients import list_address_lines, normalize_addressee
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
-from portal.core.letter.address_blocks import get_block
+from portal.core.letter.address_blocks import get_block, is_same_address
 from portal.core.letter.addressee import Addressee as AddresseeJson
 from portal.core.permissions import Permission
 from portal.drafting.address_fields import derive_addressee
@@ -52,6 +52,13 @@ _BLOCKS = Field(
     description="The `lines` and `cc` that a language prints instead of the other fields. "
     "An empty line separates recipients."
 )
+SameRecipient = Annotated[
+    bool | None,
+    Field(
+        description="Whether a changed address is that of the same recipient. Required once the campaign has "
+        "sent a letter for signature, or has several. A letter to someone else needs a new campaign."
+    ),
+]
 
 
 class AddresseeEntry(RequestModel):
@@ -113,6 +120,7 @@ class CampaignChange(CampaignEntry, UpdateModel):
 
     title: LocalizedShortText = Field(default_factory=dict)
     addressee: _AddresseeChange = Field(default_factory=_AddresseeChange)
+    is_same_recipient: SameRecipient = None
     id: Annotated[str | None, IGNORED] = None
     stage: Annotated[str | None, IGNORED] = None
     created_at: Annotated[str | None, IGNORED] = None
@@ -304,7 +312,7 @@ def edit_campaign(
     values["addressee"] = _derive_fields(values["addressee"], stored, body.addressee)
     return _serialize_campaign(
         campaigns.update_campaign(
-            session, actor, campaign_id=campaign_id, is_addressee_confirmed=True, **values
+            session, actor, campaign_id=campaign_id, is_same_recipient=body.is_same_recipient, **values
         )
     )
 
@@ -323,7 +331,7 @@ def _check_blocks_follow(entered: AddresseeJson, stored: AddresseeJson) -> None:
 def _derive_fields(entered: AddresseeJson, stored: AddresseeJson, change: _AddresseeChange) -> AddresseeJson:
     """Return the addressee with the fields of its blocks, if only a block has changed.
 
-    Another organization inherits neither an omitted block nor the email address. Raises `ValidationError`.
+    A changed address must be given in every language. Raises `ValidationError`.
     """
     blocks = normalize_blocks(entered["blocks"])
     old, new = (
@@ -332,12 +340,11 @@ def _derive_fields(entered: AddresseeJson, stored: AddresseeJson, change: _Addre
     if old != new or all(block == stored.get("blocks", {}).get(code) for code, block in blocks.items()):
         return entered
     printed = {code: get_block({**entered, "blocks": blocks}, code) for code in (*blocks, *entered["names"])}
-    derived, email = derive_addressee(printed, stored), entered["email"]
-    if not is_same_or_respelled(derived, stored):
+    derived = derive_addressee(printed, stored)
+    if not is_same_address(derived, stored):
         change.require_given(("blocks",), stored, "addressee.")
-        derived = derive_addressee({code: printed[code] for code in blocks})
-        email = None if email == stored.get("email") else email
-    return {**derived, "blocks": blocks, "email": email}
+        derived = derive_addressee({code: printed[code] for code in blocks}, stored)
+    return {**derived, "blocks": blocks, "email": entered["email"]}
 
 
 @api.route("POST /campaigns/{campaign_id}/stage", WRITE, msg("Change a campaign’s stage"))

@@ -4,15 +4,20 @@ from dataclasses import replace
 from typing import Annotated
 
 from pydantic import Field
+from sqlalchemy.orm import Session
 
 from portal import db
 from portal.api.rest.schemas import RequestModel, ResponseModel, Upload
+from portal.campaigns.service import load_campaign
 from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import get_localized_text
 from portal.core.permissions import Permission
 from portal.document.document import LANGUAGE, MAX_SUBJECT
 from portal.drafting import service as drafting
+from portal.drafting.address_edits import parse_block
+from portal.drafting.address_fields import derive_addressee
 from portal.drafting.finished_pdf import list_pdf_notices
+from portal.drafting.forms.recipient import format_boxes, read_file_boxes
 from portal.drafting.imports import reader
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.service import (
@@ -22,6 +27,7 @@ from portal.drafting.imports.service import (
     require_parts,
     set_subject,
 )
+from portal.drafting.readdressing import take_recipient
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.members.registry.service import association_uses_japanese
 from portal.notifications.mailer import refresh_mailer
@@ -113,6 +119,24 @@ def import_letter(actor: Actor, body: LetterSource) -> reader.ImportedLetter | N
         texts = {code: replace(text, subject_style=None) for code, text in imported.texts.items()}
         imported = set_subject(replace(imported, texts=texts), subject)
     return replace(imported, confirm_changes=body.confirm_changes)
+
+
+def take_written_address(
+    session: Session,
+    actor: Actor,
+    letter: drafting.LetterView,
+    imported: reader.ImportedLetter,
+    *,
+    is_same_recipient: bool | None,
+) -> None:
+    """Store the address and copies that the file has, as the editor would. Raises `ValidationError`."""
+    if written := read_file_boxes(imported, list(imported.texts), letter.brief):
+        languages = [code for code in imported.texts if written.keys() & {f"block_{code}", f"cc_{code}"}]
+        boxes = format_boxes(load_campaign(session, letter.campaign_id).addressee, languages) | written
+        blocks = {code: parse_block(boxes[f"block_{code}"], boxes[f"cc_{code}"]) for code in languages}
+        take_recipient(
+            session, actor, letter.id, derive_addressee(blocks), is_same_recipient=is_same_recipient
+        )
 
 
 def serialize_pdf_notices(cleaned: CleanedPdf | None, language: str) -> list[Notice]:

@@ -23,6 +23,7 @@ from portal.api.rest.schemas import (
     Upload,
 )
 from portal.api.rest.scopes import Scope
+from portal.api.v1.campaigns import SameRecipient
 from portal.api.v1.letter_imports import (
     Assignment,
     LetterSource,
@@ -32,6 +33,7 @@ from portal.api.v1.letter_imports import (
     serialize_import_notices,
     serialize_notices,
     serialize_pdf_notices,
+    take_written_address,
 )
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
@@ -45,6 +47,7 @@ from portal.drafting.composition import brief as briefs
 from portal.drafting.composition import library
 from portal.drafting.composition.clauses import describe_review
 from portal.drafting.discussion import comments, proposal_queries
+from portal.drafting.forms.recipient import drop_recipient_notice
 from portal.drafting.imports import reader
 from portal.drafting.imports.service import (
     create_imported_letter,
@@ -63,6 +66,7 @@ class Replacement(LetterSource):
     """The new letter, as exactly one of `markdown` and `file`, and the working copy versions to replace."""
 
     versions: dict[str, Annotated[int, ACCEPT_WHOLE_FLOAT]]
+    is_same_recipient: SameRecipient = None
 
 
 class PdfUpload(RequestModel):
@@ -81,6 +85,7 @@ class Briefing(LetterSource):
             "`rensho rehearse --brief`."
         ),
     ] = None
+    is_same_recipient: SameRecipient = None
 
 
 class Draft(ResponseModel):
@@ -311,9 +316,10 @@ def create_draft(
             session,
             actor,
             campaign_id=campaign_id,
-            imported=imported,
+            imported=drop_recipient_notice(imported),
             files=installation.files if installation else None,
         )
+        take_written_address(session, actor, letter, imported, is_same_recipient=body.is_same_recipient)
     return NewDraft.of(
         letter,
         notices=serialize_import_notices(letter, imported, actor.language),
@@ -376,11 +382,12 @@ def replace_draft(
         session,
         actor,
         letter_id=letter_id,
-        imported=prepared,
+        imported=drop_recipient_notice(prepared),
         files=installation.files,
         versions=body.versions,
     )
     letter = drafting.get_letter(session, actor, letter_id=letter_id)
+    take_written_address(session, actor, letter, prepared, is_same_recipient=body.is_same_recipient)
     return NewDraft.of(
         letter,
         notices=serialize_notices(letter, actor.language)

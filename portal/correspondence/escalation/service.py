@@ -7,13 +7,12 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.campaigns import sharing
-from portal.campaigns.recipients import is_same_or_respelled
 from portal.campaigns.secrets import PUBLIC_PAGES
 from portal.campaigns.works_setting import require_collects_works
 from portal.config.settings import Settings
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.correspondence import service
 from portal.correspondence.case_demands import compute_case_status
@@ -26,7 +25,6 @@ from portal.correspondence.escalation.suggestions import EscalationStep
 from portal.document.document import Block, Document
 from portal.drafting import follow_ups
 from portal.drafting.composition.brief import brief_from_json
-from portal.drafting.readdressing import restore_recipient
 from portal.drafting.service import LetterView, load_letter
 from portal.evidence.service import load_exhibits
 from portal.letters import service as letters
@@ -36,9 +34,6 @@ from portal.letters.register.case_names import list_removed_names
 from portal.members.registry.service import get_association
 
 OMISSION = msg("(A passage is omitted because it mentions a name or work that is not public.)")
-IN_PROGRESS_MESSAGE = msg(
-    "A letter to this recipient is already in progress. Continue with it, or discard it."
-)
 
 
 def build_escalation_draft(
@@ -84,34 +79,35 @@ def start_follow_up_letter(
 ) -> LetterView:
     """Start a letter that repeats the case's unmet demands, if any. It is edited and signed like any other.
 
-    It has the recipient of the letter that it follows up. Raise `Conflict` if every demand is met or
-    `has_follow_up_in_progress`, and `ValidationError` if *deadline* is not in the future or an unissued
-    letter has another recipient.
+    Raise `Conflict` if every demand is met or `find_follow_up_obstacle` finds one, and `ValidationError` if
+    *deadline* is not in the future.
     """
     require_permission(actor, Permission.letter_create)
     issue, case = _load_case(session, actor, issue_id, today, zone)
     if case.demands and all(status.assessment is Assessment.met for status in case.demands):
         raise Conflict(msg("All demands have been met."))
     campaigns.lock_campaign(session, issue.campaign_id)
-    if has_follow_up_in_progress(session, issue):
-        raise Conflict(IN_PROGRESS_MESSAGE)
+    if obstacle := find_follow_up_obstacle(session, issue):
+        raise Conflict(obstacle)
     if deadline <= today:
         raise ValidationError([FieldError("deadline", msg("Enter a date in the future."))])
     has_exhibits = bool(load_exhibits(session, issue.campaign_id))
     annexes = campaigns.load_campaign(session, issue.campaign_id).assign_annexes(has_exhibits)
     text = build_follow_up_letter(case, deadline, annexes=annexes)
-    restore_recipient(session, actor, issue.letter_id, case.letter["addressee"])
     return follow_ups.create_follow_up_letter(session, actor, letter_id=issue.letter_id, text=text)
 
 
-def has_follow_up_in_progress(session: Session, issue: IssueView) -> bool:
-    """Return True if the case has a later, unissued letter to the same recipient. No access check."""
+def find_follow_up_obstacle(session: Session, issue: IssueView) -> LazyMessage | None:
+    """Return why the letter cannot be followed up in its case now, if there is a reason. No access check."""
+    if issue.recipient_group:
+        return msg(
+            "This case now has another recipient. Select “Write to someone else” to follow this letter up."
+        )
     number = load_letter(session, issue.letter_id).number
     rows = follow_ups.list_active_letters(session, issue.campaign_id)
-    addressee = campaigns.load_campaign(session, issue.campaign_id).addressee
-    return is_same_or_respelled(issue.editions[0].projection["addressee"], addressee) and any(
-        row.number > number and load_letter(session, row.id).is_editable for row in rows
-    )
+    if any(row.number > number and load_letter(session, row.id).is_editable for row in rows):
+        return msg("A letter to this recipient is already in progress. Continue with it, or discard it.")
+    return None
 
 
 def _load_case(
@@ -155,12 +151,10 @@ def list_latest_letters(view: CorrespondenceView) -> list[IssueCorrespondence]:
 
 def _list_letters_to(view: CorrespondenceView, issue: IssueView) -> list[IssueCorrespondence]:
     """Return the letters and supplements that have the recipient of *issue*."""
-    addressee = issue.editions[0].projection["addressee"]
     return [
-        entry
-        for entry in view.issues
-        if entry.issue.editions
-        and is_same_or_respelled(entry.issue.editions[0].projection["addressee"], addressee)
+        one
+        for one in view.issues
+        if one.issue.editions and one.issue.recipient_group == issue.recipient_group
     ]
 
 

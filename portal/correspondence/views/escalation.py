@@ -120,10 +120,8 @@ def follow_up(issue_id: str) -> ResponseReturnValue:
     """Start a follow-up letter that repeats the unmet demands, or go to the one in progress."""
     actor, form = current_actor(), forms.FollowUpForm()
     issue = db.read(service.get_correspondence_issue, actor, issue_id=issue_id)
-    if db.fetch(escalation.has_follow_up_in_progress, issue):
-        return flash_and_redirect(
-            escalation.IN_PROGRESS_MESSAGE, "status.index", campaign_id=issue.campaign_id
-        )
+    if obstacle := db.fetch(escalation.find_follow_up_obstacle, issue):
+        return flash_and_redirect(obstacle, "status.index", campaign_id=issue.campaign_id)
     result = submit_form(
         form,
         lambda: db.run(

@@ -4,7 +4,8 @@ from flask_babel import lazy_gettext as _l
 from wtforms import TextAreaField
 from wtforms.validators import Length
 
-from portal.campaigns.recipients import is_same_or_respelled
+from portal import db
+from portal.campaigns.forms import SameRecipientForm
 from portal.core.letter.addressee import Addressee
 from portal.drafting.address_edits import MAX_BLOCK_TEXT, parse_block
 from portal.drafting.address_fields import derive_addressee, is_japanese
@@ -13,6 +14,7 @@ from portal.drafting.imports.addressees import read_address_block, suggest_block
 from portal.drafting.imports.conventions import RECIPIENT_LABEL
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.reader import ImportedLetter
+from portal.drafting.service import load_letter
 
 
 class AddressedLetterForm(NewLetterForm):
@@ -41,18 +43,10 @@ class AddressedLetterForm(NewLetterForm):
         values = {"addressee": "\n".join(block["lines"]), "cc": "\n".join(block["cc"])}
         if self.translation:
             translated = read_address_block(self.translation)
-            values["translation_addressee"] = "" if self._is_readdressed() else "\n".join(translated["lines"])
+            is_cleared = "addressee" in self.shown_values and not (self.addressee.data or "").strip()
+            values["translation_addressee"] = "" if is_cleared else "\n".join(translated["lines"])
             values["translation_cc"] = "\n".join(translated["cc"])
         return super().detect_values(imported) | values
-
-    def _is_readdressed(self) -> bool:
-        """Return True if the user cleared the recipient, or named another before seeing the translation's."""
-        typed = parse_block(self.addressee.data, None)
-        if not typed["lines"]:
-            return "addressee" in self.shown_values
-        own = derive_addressee({"en": {"lines": self._own_lines, "cc": []}})
-        is_other = bool(own["names"]) and not is_same_or_respelled(derive_addressee({"en": typed}), own)
-        return is_other and "translation_addressee" not in self.shown_values
 
     @property
     def recipient_label(self) -> str:
@@ -72,8 +66,11 @@ class AddressedLetterForm(NewLetterForm):
         Without an imported text, the block belongs to the language in which it is written.
         """
         block = parse_block(self.addressee.data, self.cc.data)
+        translated = parse_block(self.translation_addressee.data, self.translation_cc.data)
+        if self.start.data == "copy" and translated["lines"]:
+            languages = db.fetch(load_letter, self.copy.data or "").languages
+            return derive_addressee(dict(zip(languages, (block, translated), strict=False)))
         if self.translation:
-            translated = parse_block(self.translation_addressee.data, self.translation_cc.data)
             return derive_addressee({self._language: block, next(iter(self.translation.texts)): translated})
         if self._language and (len(block["lines"]) > 1 or block["lines"] == self._own_lines != []):
             return derive_addressee({self._language: block})
@@ -83,8 +80,8 @@ class AddressedLetterForm(NewLetterForm):
         return addressee if is_printed else {**addressee, "blocks": {}}
 
 
-class RelatedLetterForm(AddressedLetterForm):
-    """A further letter in a case. Without a recipient, it has the case's."""
+class FurtherLetterForm(AddressedLetterForm, SameRecipientForm):
+    """Another letter in a case. Without an address, it has the case's."""
 
     @property
     def needs_input(self) -> bool:

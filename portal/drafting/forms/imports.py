@@ -47,6 +47,9 @@ _PAGE_FIELDS: Final = (
     "confirm_changes",
     "all_members",
     "own_address",
+    "is_same_recipient",
+    "someone_else",
+    "exhibits",
 )
 """The prefixes of the fields that the parts page renders itself."""
 
@@ -56,6 +59,7 @@ def read_upload(field: str = "file") -> tuple[bytes, str] | None:
     upload = request.files.get(field)
     if upload is None or not upload.filename:
         return None
+    upload.seek(0)  # One request may pass its files on to a second form.
     return upload.read(max(MAX_BYTES, MAX_PDF_BYTES) + 1), get_upload_name(upload)
 
 

@@ -30,7 +30,6 @@ from portal.drafting.composition.composer import format_address_with_agent
 from portal.drafting.imports.addressees import read_address_block
 from portal.drafting.imports.losses import Loss
 from portal.drafting.imports.reader import ImportedLetter
-from portal.drafting.readdressing import remove_salutations
 from portal.drafting.service import LetterView
 from portal.web.jinja.filters import get_localized_language_name
 
@@ -60,8 +59,6 @@ class EditorRecipientForm(MergingForm):
     """The recipient's text boxes, which are used only if the form has ``saved_recipient``."""
 
     letter_languages: Sequence[str] = ()
-    removed_lines: Sequence[str] = ()
-    """The former recipient's lines that `save_recipient` removed."""
 
     def show_recipient(self, addressee: Addressee) -> None:
         """Fill in the stored addressee."""
@@ -88,9 +85,7 @@ class EditorRecipientForm(MergingForm):
                 merged, saved[name] = returned[name], old
             self[name].data = merged
         self.remember_stored(saved)
-        return replace(
-            imported, notices=tuple(one for one in imported.notices if one.loss is not Loss.recipient)
-        )
+        return drop_recipient_notice(imported)
 
     def save_recipient(self, session: Session, actor: Actor, letter: LetterView) -> None:
         """Save only the edited lines, so that other users' edits remain. Save the text first.
@@ -111,13 +106,9 @@ class EditorRecipientForm(MergingForm):
         if not any(block["lines"] for block in blocks.values()):
             field = f"block_{self.letter_languages[0]}"
             raise ValidationError([FieldError(field, msg("Enter the recipient’s name."))])
-        addressee = change_blocks(campaign.addressee, blocks)
-        save_addressee(session, actor, campaign, addressee)
-        kept = get_editable_blocks(addressee, blocks)
-        self.removed_lines = [
-            *(line for code in blocks if not kept[code]["lines"] for line in blocks[code]["lines"] if line),
-            *remove_salutations(session, actor, letter.id, campaign.addressee, addressee),
-        ]
+        answer = self.same_recipient_answer
+        addressee = change_blocks(campaign.addressee, blocks, is_same_recipient=answer)
+        save_addressee(session, actor, campaign, addressee, is_same_recipient=answer)
 
     def _merge_addresses(self, stored: Mapping[str, str]) -> None:
         """Add other users' changes to other lines. Copies are autosaved, which must never merge."""
@@ -128,6 +119,11 @@ class EditorRecipientForm(MergingForm):
             ):
                 self[name].data, saved[name] = merged, stored[name]
         self.remember_stored(saved)
+
+
+def drop_recipient_notice(imported: ImportedLetter) -> ImportedLetter:
+    """Return the letter without the notice that its edited address was not imported."""
+    return replace(imported, notices=tuple(one for one in imported.notices if one.loss is not Loss.recipient))
 
 
 def read_file_boxes(

@@ -42,7 +42,7 @@ class WizardStartForm(Form):
 
 
 class BriefUploadForm(Form):
-    """A saved TOML brief. The overview renders this form, and ``drafting.new`` handles it."""
+    """A saved TOML brief. The overview renders this form, and ``sending.another`` handles it."""
 
     file = FileField(_l("Brief (TOML file)"), render_kw={"required": True, "accept": ".toml"})
 

@@ -9,11 +9,13 @@ from zoneinfo import ZoneInfo
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.campaigns.secrets import record_source
+from portal.campaigns.recipient_changes import mark_drafted_for
+from portal.campaigns.sources import record_source
 from portal.config.settings import Settings
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
+from portal.core.letter.address_blocks import is_same_address
 from portal.core.letter.addressee import TEXT_KEYS, Addressee
 from portal.core.letter.recipient_lines import list_recipient_blocks
 from portal.core.permissions import Permission, Role
@@ -27,7 +29,6 @@ from portal.drafting import service, working_copy
 from portal.drafting.finished_pdf import attach_pdf, store_pdf
 from portal.drafting.images import store_images
 from portal.drafting.imports.conventions import SUBJECT_LABEL
-from portal.drafting.imports.head_order import find_salutation, map_head_blocks
 from portal.drafting.imports.letterhead import NO_LETTERHEAD, Letterhead
 from portal.drafting.imports.losses import ImportNotice, Loss, summarize_losses
 from portal.drafting.imports.parts import PART_LABELS, REPLACED_PARTS, Assignment, Part
@@ -42,10 +43,7 @@ from portal.members.seats.service import list_active_seats
 from portal.members.setup.defaults import key_by_language
 lazy from portal.drafting.imports.reader import ImportedLetter
 
-REMOVED_LINES_MESSAGE: Final = msg(
-    "The earlier letter’s own reference number and any salutation or reference for another recipient "
-    "were left out. Add new ones if needed."
-)
+REMOVED_LINES_MESSAGE: Final = msg("The earlier letter’s own reference number was left out.")
 _SENDER_PARTS: Final = frozenset({Part.letterhead, Part.signature})
 _HEAD_KINDS: Final = frozenset({BlockKind.reference, BlockKind.legend})
 
@@ -207,16 +205,15 @@ def _store_files(
 
 
 def copy_letter(session: Session, actor: Actor, *, campaign_id: str, letter_id: str) -> LetterView:
-    """Create a letter from the latest revision of another, in any campaign, or from its working copy.
+    """Create a letter from another's draft, in any campaign, or from the text that it was issued with.
 
-    A copy loses the sender's own reference. One for another recipient also loses its other references and
-    its salutation. If it lost anything, its brief has ``has_removed_lines``. A finished PDF cannot be
-    readdressed, so such a copy has only its subject.
+    A copy loses the sender's own reference, and its brief then has ``has_removed_lines``. A finished PDF
+    cannot be readdressed, so a copy for another address has only its subject.
     """
     require_permission(actor, Permission.letter_create)
-    names = campaigns.get_campaign(session, actor, campaign_id).addressee["names"]
+    addressee = campaigns.get_campaign(session, actor, campaign_id).addressee
     original = service.get_letter(session, actor, letter_id=letter_id)
-    if latest := service.load_latest_revision(session, letter_id):
+    if not original.is_editable and (latest := service.load_latest_revision(session, letter_id)):
         document = latest.document
     else:
         copy = working_copy.get_working_copy(session, actor, letter_id=letter_id)
@@ -225,29 +222,18 @@ def copy_letter(session: Session, actor: Actor, *, campaign_id: str, letter_id: 
         )
         if original.pdf_file:
             document = attach_pdf(session, document, original.pdf_file)
-    is_readdressed = names != get_letter_addressee(session, original)["names"]
+    earlier = get_letter_addressee(session, original)
+    is_readdressed = not is_same_address(earlier, addressee)
     if is_readdressed and document.pdf:
         document = replace(document, pdf=None, sections=dict.fromkeys(document.languages, ()))
-    text = remove_own_references(_drop_recipient_blocks(document) if is_readdressed else document)
+    text = remove_own_references(document)
     letter = _add_own_letter(
         session, actor, campaign_id, text, {} if text == document else {"has_removed_lines": True}
     )
     record_source(session, campaign_id, original.campaign_id)
+    if is_readdressed:
+        mark_drafted_for(session, campaign_id, earlier)
     return letter
-
-
-def _drop_recipient_blocks(document: Document) -> Document:
-    sections = {}
-    for code in document.languages:
-        # A Japanese salutation (拝啓) names nobody, and is paired with the closing.
-        kinds = {BlockKind.reference} if code == "ja" else {BlockKind.reference, BlockKind.salutation}
-        blocks = list(document.iter_blocks(code))
-        dropped = [block for block in blocks if block.kind in kinds]
-        if code != "ja" and (salutation := find_salutation(document.sections[code])):
-            head = map_head_blocks(document.sections[code])
-            dropped += [salutation, *(block for block, part in head.items() if part is Part.delivery)]
-        sections[code] = _drop_blocks(document.sections[code], dropped)
-    return replace(document, sections=sections)
 
 
 def _add_own_letter(

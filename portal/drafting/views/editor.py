@@ -10,8 +10,9 @@ from flask.typing import ResponseReturnValue
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns.recipients import describe_removed_lines
+from portal.campaigns.recipient_changes import OtherRecipientError
 from portal.campaigns.service import load_campaign, lock_campaign
+from portal.campaigns.views import write_to_someone_else
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
@@ -133,7 +134,10 @@ def _edit_text(
             return response
     elif form.validate_on_submit():
         context = _add_image_to_form(view, form) if "add_image" in request.form else {}
-        context = context or _merge_and_save(actor, view, form)
+        try:
+            context = context or _merge_and_save(actor, view, form)
+        except OtherRecipientError:
+            return _move_to_new_case(actor, view, form)
         if not context and not is_autosave_request():
             return _continue_after_save(actor, view, form)
     copy = db.read(working_copy.get_working_copy, actor, letter_id=view.id)
@@ -168,9 +172,6 @@ def _require_same_languages(view: LetterView) -> None:
 def _continue_after_save(actor: Actor, view: LetterView, form: Any) -> ResponseReturnValue:
     """Perform the submit button's action, after the form has been saved."""
     _save_languages(actor, view, form)
-    if form.removed_lines:  # Stay, so that the new recipient's can be entered.
-        notice = describe_removed_lines(form.removed_lines)
-        return flash_and_redirect(notice, "drafting.edit", letter_id=view.id, recipient=1)
     if "continue" in request.form:
         return redirect(get_continue_url(view), 303)
     return flash_and_redirect(msg("Draft saved."), "drafting.edit", letter_id=view.id)
@@ -374,9 +375,23 @@ def _try_save(actor: Actor, view: LetterView, form: Any) -> dict[str, Any]:
             if base_text
             else (),
         }
+    except OtherRecipientError:
+        raise
     except ValidationError as error:
         return {"rejected": error.problems}
     return {}
+
+
+def _move_to_new_case(actor: Actor, view: LetterView, form: Any) -> ResponseReturnValue:
+    """Save the text without the address, and start a letter to someone else from both."""
+    entries = {
+        prefix + name: form[f"{box}_{code}"].data
+        for prefix, code in zip(("", "translation_"), view.languages, strict=False)
+        for name, box in (("addressee", "block"), ("cc", "cc"))
+    }
+    form.saved_recipient.data = ""
+    _save_edited(actor, view, form)
+    return write_to_someone_else(view.campaign_id, start="copy", copy=view.id, **entries)
 
 
 def _set_base_version(form: Any, stored: WorkingCopyText, text: str | None = None) -> None:
@@ -408,8 +423,6 @@ def _save_edited(actor: Actor, view: LetterView, form: Any) -> None:
             lock_campaign(session, view.campaign_id)  # It is always locked before its letter.
         copy = working_copy.save_texts(session, actor, letter_id=view.id, texts=texts, versions=versions)
         form.save_recipient(session, actor, view)
-        if form.removed_lines:
-            copy = working_copy.get_working_copy(session, actor, letter_id=view.id)
         if not is_autosave:  # A pause between cutting a paragraph and pasting it discards nothing.
             discarded.reopen_discarded(session, actor, view.id)
         if form.upload_ids:
@@ -422,7 +435,7 @@ def _save_edited(actor: Actor, view: LetterView, form: Any) -> None:
     saved = db.run(save, actor)
     if form.list_edited_fields():
         form.show_recipient(db.fetch(load_campaign, view.campaign_id).addressee)
-    for code in view.languages if form.removed_lines else texts:
+    for code in texts:
         _set_base_version(form, saved[code])
 
 

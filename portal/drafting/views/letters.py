@@ -1,36 +1,26 @@
-"""Views for listing and starting letters, and for reading and comparing their revisions."""
+"""Views for listing letters, and for reading and comparing their revisions."""
 
 import io
-import re
 from collections.abc import Mapping, Sequence
-from typing import Final
 
-from flask import Response, redirect, render_template, request, send_file, url_for
+from flask import Response, render_template, request, send_file
 from flask.typing import ResponseReturnValue
-from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.sharing import is_withheld
 from portal.campaigns.views import filter_shared
 from portal.core.actor import Actor
-from portal.core.errors import ValidationError
 from portal.core.i18n.default_reasons import translate_default_reason
-from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.document.diff import DiffKind
 from portal.document.redline import RedlineGroup, group_redline_rows
 from portal.drafting import service
-from portal.drafting.composition.brief import FORMAT, brief_from_toml
 from portal.drafting.discussion.proposal_queries import count_open_by_passage
-from portal.drafting.forms.addressed_letter import RelatedLetterForm
-from portal.drafting.forms.letters import NewLetterForm
-from portal.drafting.imports import service as imports
-from portal.drafting.readdressing import get_letter_addressee, take_recipient
+from portal.drafting.readdressing import get_letter_addressee
 from portal.drafting.service import RevisionView, order_languages
 from portal.drafting.views.base import bp, is_letter_numbered
 from portal.drafting.views.hooks import issue_hook, signed_revision_hook
-from portal.drafting.views.wizard import redirect_after_compose
 from portal.drafting.working_copy import find_draft_for_officer
 from portal.members.registry.service import get_association
 from portal.web.access import route
@@ -38,12 +28,8 @@ from portal.web.context import current_actor, current_language
 from portal.web.installation import current_files, current_settings
 from portal.web.jinja.filters import get_date_style
 from portal.web.page_pictures import send_page_picture
-from portal.web.responses import flash_and_redirect, make_download_response
-from portal.web.submissions.resume import resumes_draft
+from portal.web.responses import make_download_response
 lazy from portal.document.redline_pdf import ComparedRevision, RedlinePdfContent, render_redline_pdf
-
-_BRIEF_MARK: Final = re.compile(rf"(?m)^\W?format\s*=\s*[\"']{re.escape(FORMAT)}")
-
 
 # --- Letters ---
 
@@ -181,68 +167,4 @@ def _list_revision_notes(actor: Actor, old: RevisionView, new: RevisionView) -> 
         (revision.number, translate_default_reason(revision.note, current_language()))
         for revision in revisions
         if not db.read(is_withheld, actor, letter.campaign_id, revision.note)
-    )
-
-
-# --- New letter: paste, upload, use the template, or copy an earlier letter ---
-
-
-@route(bp, "/campaigns/<campaign_id>/letters/new", Permission.letter_create, methods=("GET", "POST"))
-@resumes_draft
-def new(campaign_id: str) -> ResponseReturnValue:
-    """Start a letter. Saved answers to the template's questionnaire (TOML) are accepted too."""
-    actor = current_actor()
-    campaign = db.read(campaigns.get_campaign, actor, campaign_id)
-    form = NewLetterForm() if campaign.is_statement else RelatedLetterForm()
-    form.offer_copies(actor)
-    if form.is_submitted():
-        with form.catch_errors(ValidationError, inline=False):
-            if response := _create_letter(actor, campaign_id, form):
-                return response
-    template = "drafting/parts.html" if form.pending else "drafting/new.html"
-    return render_template(template, campaign=campaign, form=form, problems=form.problems), form.status_code
-
-
-def _create_letter(actor: Actor, campaign_id: str, form: NewLetterForm) -> ResponseReturnValue | None:
-    """Start the letter and redirect to it, or return None if the form needs more input."""
-    if form.start.data == "template":
-        return redirect(url_for("drafting.brief", campaign_id=campaign_id, start="yes"), 303)
-    if form.start.data == "copy":
-        letter = db.run(imports.copy_letter, actor, campaign_id=campaign_id, letter_id=form.copy.data or "")
-        message = (
-            imports.REMOVED_LINES_MESSAGE if "has_removed_lines" in letter.brief else msg("Letter copied.")
-        )
-        return flash_and_redirect(message, "drafting.edit", letter_id=letter.id)
-    upload = form.read_file()
-    if brief := _find_brief(upload, form.pasted_text):
-        brief_letter = db.run(
-            service.create_letter, actor, campaign_id=campaign_id, brief=brief_from_toml(brief)
-        )
-        return redirect_after_compose(brief_letter)
-    if (imported := form.confirm_import(upload)) is None:
-        return None
-    files = current_files()
-
-    def create(session: Session, actor: Actor) -> service.LetterView:
-        if isinstance(form, RelatedLetterForm):
-            take_recipient(session, actor, campaign_id, form.read_addressee())
-        return imports.create_imported_letter(
-            session, actor, campaign_id=campaign_id, imported=imported, files=files
-        )
-
-    letter = db.run(create, actor)
-    if imported.pdf:
-        form.discard_pdf()
-        return redirect(url_for("drafting.edit", letter_id=letter.id), 303)
-    message = msg("Letter imported. Check the subject, salutation and closing.")
-    return flash_and_redirect(message, "drafting.edit", letter_id=letter.id)
-
-
-def _find_brief(upload: tuple[bytes, str] | None, text: str) -> bytes | None:
-    """Return the submitted TOML, if that is what was submitted."""
-    if upload is None:
-        return text.encode() if _BRIEF_MARK.search(text) else None
-    data, name = upload
-    return (
-        data if name.lower().endswith(".toml") or _BRIEF_MARK.search(data.decode(errors="replace")) else None
     )

@@ -1,16 +1,23 @@
 """Step 1: paste, upload or copy a letter, or start the template, and name its recipients."""
 
 import re
+from collections.abc import Callable
+from functools import partial
 
 from flask import g, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
+from sqlalchemy.orm import Session
 
 from portal import db
+from portal.campaigns.service import CampaignView, get_campaign
 from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.core.errors import ValidationError
+from portal.core.i18n.messages import get_localized_text
 from portal.core.permissions import Permission
 from portal.drafting.imports.service import REMOVED_LINES_MESSAGE
+from portal.drafting.service import LetterView
+from portal.evidence.copies import list_own_exhibits
 from portal.members.registry.service import get_association, list_members, set_association
 from portal.sending import copies
 from portal.sending.drafts import create_campaign, create_letter, save_signers, suggest_signers
@@ -27,6 +34,11 @@ from portal.web.unsent_forms import discard_form, load_form, store_form
 @route(bp, "/letters/new", Permission.campaign_create, methods=("GET", "POST"))
 @resumes_draft
 def new() -> ResponseReturnValue:
+    """Show New letter or, for the campaign ``source``, Write to someone else."""
+    return serve_new_letter(request.args.get("source"))
+
+
+def serve_new_letter(source_id: str | None) -> ResponseReturnValue:
     """Start a letter and its campaign. A POST with ``keep`` only keeps the entries for a reload.
 
     They belong to the form ID in the URL, so that another New letter starts empty.
@@ -41,12 +53,18 @@ def new() -> ResponseReturnValue:
         form = LetterForm(formdata=entries)
         form.from_editor.data = "1" if entries.get("text_document") else form.from_editor.data
     form.offer_copies(actor)
+    if source_id:
+        form.source = db.read(get_campaign, actor, source_id)
+        form.exhibits.choices = [
+            (exhibit.id, get_localized_text(exhibit.title, actor.language))
+            for exhibit in db.read(list_own_exhibits, actor, source_id)
+        ]
     if form.is_submitted():
         with form.catch_errors(ValidationError, inline=False):
             if url := _start_letter(actor, form):
                 discard_form(key)
                 return redirect(url, 303)
-    offers_members = form.pending and actor.may(Permission.round_open)
+    offers_members = form.pending and not form.source and actor.may(Permission.round_open)
     page = render_template(
         "sending/parts.html" if form.pending else "sending/letter.html",
         form=form,
@@ -64,25 +82,45 @@ def _start_letter(actor: Actor, form: LetterForm) -> str | None:
         return None
     values = form.get_campaign_values()
     if form.start.data == "template":
-        campaign = db.run(create_campaign, actor, **values)
+        campaign = _start_case(actor, form, partial(create_campaign, **values))
         return url_for("drafting.brief", campaign_id=campaign.id, start="yes")
-    letter = db.run(copies.copy_with_settings, actor, letter_id=form.copy.data or "", **values)
+    letter = _start_case(
+        actor, form, partial(copies.copy_with_settings, letter_id=form.copy.data or "", **values)
+    )
     if letter.brief.get("has_removed_lines"):
         flash_problem(REMOVED_LINES_MESSAGE)
     return url_for("drafting.edit", letter_id=letter.id)
 
 
+def _start_case[Made: (CampaignView, LetterView)](
+    actor: Actor, form: LetterForm, create: Callable[[Session, Actor], Made]
+) -> Made:
+    """Run *create*, and link its campaign to any source in the same transaction."""
+    files = current_files()
+
+    def start(session: Session, actor: Actor) -> Made:
+        made = create(session, actor)
+        if form.source:
+            campaign_id = made.id if isinstance(made, CampaignView) else made.campaign_id
+            copies.link_case(
+                session, actor, campaign_id, form.source, exhibit_ids=form.exhibits.data or (), files=files
+            )
+        return made
+
+    return db.run(start, actor)
+
+
 def _import_letter(actor: Actor, form: LetterForm) -> str | None:
     if (imported := form.confirm_import(form.read_file())) is None:
         return None
-    letter = db.run(
+    create = partial(
         create_letter,
-        actor,
         imported=imported,
         files=current_files(),
         reports_left_out=not form.was_reviewed,
         **form.get_campaign_values(),
     )
+    letter = _start_case(actor, form, create)
     form.discard_pdf()
     if form.confirmed_address:
         _save_address(actor, form.confirmed_address)

@@ -18,10 +18,10 @@ from portal.letters.views.installation import current_installation
 from portal.members.views.contacts import decide_name
 from portal.notifications.views import describe_sending
 from portal.sending import service
+from portal.sending.address_questions import copy_address, find_missing_address, list_carried_lines
 from portal.sending.choices import LetterChoices, RequestOptions
 from portal.sending.drafts import list_signers
 from portal.sending.forms import ReviewForm
-from portal.sending.missing_addresses import copy_address, find_missing_address
 from portal.sending.missing_names import list_missing_names
 from portal.sending.review import (
     Review,
@@ -228,6 +228,13 @@ def _submit(
         raise ValidationError([FieldError("accept_moved_annexes", message)])
     if "send" in request.form and db.fetch(find_missing_address, letter_review):
         raise ValidationError([FieldError("", msg("Choose the address to print in each language."))])
+    if (
+        "send" in request.form
+        and not form.accept_address.data
+        and db.fetch(list_carried_lines, letter_review)
+    ):
+        message = msg("Edit the letter to correct these lines, or confirm that they are right.")
+        raise ValidationError([FieldError("accept_address", message)])
     shown_digest = form.seen.data or ""
     form.bind_to("send letter", shown_digest)
     terms = Terms(

@@ -29,11 +29,11 @@ from portal.members.registry.ordering import list_member_ids
 from portal.notifications.mailer import refresh_mailer
 from portal.notifications.views import get_links_warning
 from portal.sending import service
+from portal.sending.address_questions import MissingAddress, find_missing_address, list_carried_lines
 from portal.sending.email_preview import preview_requests
 from portal.sending.forms import CUSTOM_THRESHOLD, ReviewForm
 from portal.sending.languages import list_languages
 from portal.sending.matching import Match
-from portal.sending.missing_addresses import MissingAddress, find_missing_address
 from portal.sending.missing_names import MissingName, list_missing_names
 from portal.sending.review import (
     Review,
@@ -99,6 +99,7 @@ class CoverDetails:
 
     has_recipient: bool
     missing_address: MissingAddress | None
+    carried_lines: Sequence[str]
     offers_language: bool
     """Whether staff can choose the recipient's language."""
     is_numbered: bool
@@ -282,6 +283,7 @@ def _describe_cover(letter_review: Review) -> CoverDetails:
     return CoverDetails(
         has_recipient=has_recipient,
         missing_address=db.fetch(find_missing_address, letter_review),
+        carried_lines=db.fetch(list_carried_lines, letter_review),
         offers_language=has_recipient and len(languages) > 1,
         is_numbered=bool(frame.get("presentation", {}).get("numbered")),
         issuer_names=[issuer["names"] for issuer in frame.get("issuers", ())],

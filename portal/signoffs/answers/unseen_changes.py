@@ -7,10 +7,10 @@ from datetime import datetime
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.campaigns.recipients import is_same_or_respelled, list_address_lines
+from portal.campaigns.recipients import list_address_lines
 from portal.campaigns.service import load_campaign
 from portal.core.actor import Actor
-from portal.core.letter.address_blocks import list_all_copies, list_all_further_recipients
+from portal.core.letter.address_blocks import is_same_address, list_all_copies
 from portal.core.letter.addressee import Addressee
 from portal.document import redline
 from portal.drafting import read_confirmations
@@ -66,16 +66,9 @@ def find_recipient_change(
 
 
 def _is_readdressed(old: Addressee, new: Addressee) -> bool:
-    """Return False if a draft's address block was only completed, or the organization's name respelled."""
-    old_people, new_people = (
-        set(list_address_lines({"names": {}, "office": each.get("office"), "person": each.get("person")}))
-        for each in (old, new)
-    )
-    is_same = is_same_or_respelled(old, new) and old_people <= new_people
-    old_others, new_others = (
-        (list_all_further_recipients(each), list_all_copies(each)) for each in (old, new)
-    )
-    return not is_same or old_others != new_others
+    """Return True unless the draft had the same recipients and copies. Postal lines are not recorded."""
+    is_same = is_same_address(omit_addresses(old), omit_addresses(new))
+    return not is_same or list_all_copies(old) != list_all_copies(new)
 
 
 def _describe_recipients(addressee: Addressee) -> Recipients:

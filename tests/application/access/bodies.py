@@ -376,7 +376,7 @@ BODIES: Mapping[str, BodySource] = {
     "drafting.edit": _edit_text,
     "drafting.edit_clause": lambda _world: {**_CLAUSE, "after": "0"},
     "drafting.new_clause": {**_CLAUSE, "id": "jp-another"},
-    "drafting.new": lambda _world: {"text": examples.load_example_brief("brief.toml", datetime.now(UTC).date())},
+    "sending.another": lambda _world: {"text": examples.load_example_brief("brief.toml", datetime.now(UTC).date())},
     "drafting.upload_image": lambda _world: {"image": (io.BytesIO(make_image()), "chart.png")},
     "drafting.paste": {"html": "<p>Pasted text.</p>"},
     "drafting.take_word": {"file": "0" * 64, "audience": "staff", "do": "discard"},

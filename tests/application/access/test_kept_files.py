@@ -60,7 +60,7 @@ KEEPING = {
     "drafting/edit.html": [
         Case("drafting.edit", "image", image, {"add_image": "1", "image_description": "A chart"})
     ],
-    "drafting/new.html": [Case("drafting.new", "file", letter, {"start": "upload"})],
+    "sending/another_letter.html": [Case("sending.another", "file", letter, {"start": "upload"})],
     "drafting/word.html": [Case("drafting.word")],
     "evidence/new.html": [Case("evidence.new"), Case("evidence.new", "still", image)],
     "evidence/offer.html": [Case("evidence.offer", persona="manager")],

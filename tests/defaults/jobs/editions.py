@@ -2,10 +2,7 @@
 
 from datetime import UTC, datetime
 
-from portal import db
 from portal.api.rest.scopes import Scope
-from portal.campaigns import service as campaigns
-from portal.campaigns.models import Campaign
 from portal.correspondence import service as correspondence
 from portal.correspondence.letter_email import LetterEmail, send_letter
 from portal.letters.record.schema import EditionKind
@@ -13,7 +10,6 @@ from tests.api.scenario import create_api_client, token
 from tests.support.app import client_of
 from tests.support.client import Page, require_status
 from tests.support.letters.issued import issue_or_restore
-from tests.support.rows import update
 
 TO, CC = "legal@recipient.example", "chair@competitor.example"
 
@@ -77,18 +73,3 @@ class FollowUpPublicFiling(_IssuedLetterJob):
 
     def check(self):
         assert self.list_sent() == [(TO, "To", "public")]
-
-
-class NameAnotherRecipient(_IssuedLetterJob):
-    def by_page(self):
-        update(Campaign, addressee={"names": {"en": "Harbour Board Ltd"}, "email": TO})
-        path = f"/campaigns/{self.letter.campaign_id}/edit"
-        self.submit(path, "email", addressee_en="Harbour Board Limited", addressee_ja="港湾委員会")
-        assert self.get_stored_address() == TO
-        self.submit(path, "email", addressee_en="The Daily Courier")
-
-    def get_stored_address(self):
-        return db.fetch(campaigns.load_campaign, self.letter.campaign_id).addressee["email"]
-
-    def check(self):
-        assert self.get_stored_address() is None

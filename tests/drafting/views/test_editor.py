@@ -366,26 +366,3 @@ def test_language_change_is_stored_by_any_save_but_deletion_needs_its_button(app
     assert "The whole text in Japanese will be deleted from the draft." in editor
     staff.post(url, data=get_form_fields(editor) | {"delete_language": "ja"})
     assert set(get_saved_texts(scenario)) == {"en", "fr"}
-
-
-@pytest.mark.parametrize(("greeting", "is_kept"), [("Dear Mr Morita,", False), ("Dear Mr Aoki,", True)])
-def test_second_recipient_inherits_no_address_or_salutation(app, scenario, greeting, is_kept):
-    staff, url = client_of(app, scenario.staff), f"/drafts/{scenario.letter_id}/edit"
-
-    def save(**fields):
-        return staff.post(url, data=get_form_fields(staff.get(url).text) | fields | {"continue": "yes"})
-
-    save(block_en="Mr Kenji Morita\nKumo Reader Co., Ltd.", block_ja="株式会社クモリーダー\n森田 健二 様")
-    response = save(
-        block_en="Yuki Aoki\nHoshizora Books Inc.",
-        text_en=f"# Fees\n\n{greeting} {{.salutation}}\n\nPlease pay.\n",
-    )
-    assert response.location == f"{url}?recipient=1"
-    editor = staff.get(response.location).text
-    assert "removed: 株式会社クモリーダー / 森田 健二 様" in editor
-    assert greeting in editor, "a removed salutation is quoted"
-    fields = get_form_fields(editor)
-    assert (fields["block_ja"].strip(), greeting in fields["text_en"]) == ("", is_kept)
-    assert "Please pay." in fields["text_en"]
-    assert not save(block_ja="星空ブックス株式会社 御中").location.startswith(f"{url}?")
-    assert "Hoshizora" in get_form_fields(staff.get(url).text)["block_en"]

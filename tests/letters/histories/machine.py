@@ -483,6 +483,7 @@ class LetterMachine(CheckedCampaign):
             campaign_id=self.world.campaign_id,
             title=TITLE,
             addressee=addressee,
+            is_same_recipient=True,
             summary=TITLE,
             order_rule="gojuon",
         )

@@ -14,7 +14,7 @@ from portal.campaigns.letter_options import LetterOptions
 from portal.document.plain_text import parse_document
 from portal.drafting import service as drafting
 from portal.drafting.imports.reader import import_text
-from portal.drafting.imports.service import REMOVED_LINES_MESSAGE, copy_letter, create_imported_letter
+from portal.drafting.imports.service import REMOVED_LINES_MESSAGE, create_imported_letter
 from portal.drafting.working_copy import get_working_copy
 from portal.members.people.signers import get_company_signers
 from portal.members.privacy import erase_person
@@ -117,7 +117,7 @@ def test_address_typed_for_a_copy_is_the_block_of_one_language(
 
 def test_issued_letter_keeps_its_recipient_when_the_case_has_another(app_and_letter):
     app, issued = app_and_letter
-    staff, campaign_id = issued.scenario.staff, issued.scenario.campaign_id
+    staff = issued.scenario.staff
     letter_id = issued.start_related_letter("Orvane Ltd")
     issued.issue_with(0, 2)
     revision_id = issued.scenario.round.revision_id
@@ -133,9 +133,6 @@ def test_issued_letter_keeps_its_recipient_when_the_case_has_another(app_and_let
         copy_with_settings, staff, letter_id=letter_id, addressee={"names": {}}, collects_works=False
     )
     assert db.fetch(campaigns.load_campaign, new.campaign_id).addressee["names"] == {"en": "Orvane Ltd"}
-    related = db.run(copy_letter, staff, campaign_id=campaign_id, letter_id=letter_id)
-    texts = [db.read(get_working_copy, staff, letter_id=one.id)["en"].text for one in (new, related)]
-    assert ["Dear Orvane Ltd," in text for text in texts] == [True, False]
 
 
 def test_copy_omits_a_company_that_only_another_letter_of_the_case_asked(office):

@@ -165,9 +165,9 @@ def test_each_language_keeps_own_further_recipients_and_copies(client):
 
 @pytest.mark.variation
 @pytest.mark.parametrize(
-    ("typed", "expected"), [("Harbour Board", {"en": "Harbour Board"}), ("Tidal Data, Inc.", HEADS)]
+    ("typed", "expected"), [("Harbour Board", HEADS | {"en": "Harbour Board"}), ("Tidal Data, Inc.", HEADS)]
 )
-def test_translation_is_not_addressed_to_a_recipient_that_was_replaced(client, typed, expected):
+def test_typed_recipient_replaces_only_the_first_files_address(client, typed, expected):
     page = start(client, file=upload_file("en"), translation_file=upload_file("ja"), addressee=typed)
     assert read_blocks(confirm(client, page)) == expected
 

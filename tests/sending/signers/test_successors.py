@@ -6,7 +6,6 @@ import lxml.html
 import pytest
 
 from portal import db
-from portal.drafting import working_copy
 from portal.drafting.imports.reader import import_text
 from portal.sending import service as sending
 from portal.sending.drafts import create_letter
@@ -18,7 +17,6 @@ from tests.support.queued_mail import read_mail
 from tests.support.scenarios.office import JANE, LETTER
 from tests.support.scenarios.voting_site import Site
 from tests.support.sending.link_visitor import LinkVisitor
-from tests.support.sending.staff_pages import NEW
 
 pytestmark = pytest.mark.variation
 
@@ -54,17 +52,6 @@ def test_change_signer_covers_the_ticked_cases_of_the_same_address(app, office, 
     sent = [db.read(requests.list_letter_requests, office.staff, letter_id=view.id) for view in letters]
     assert [signers[acme].email for signers in sent] == [BOB if is_ticked else JANE, EVE, BOB]
     assert ("Harbour fees" in jane.open(jane.link).text) is not is_ticked
-
-
-@pytest.mark.parametrize("recipient", ["", "Port Authority"])
-def test_copy_keeps_salutation_and_reference_only_for_the_same_recipient(app, office, recipient):
-    office.edit("Dear Minister", "Your ref: 88 {.reference}\n\nDear Minister")
-    site = Site(app, office)
-    editor = site.post(office.staff, NEW, start="copy", copy=office.letter.id, addressee=recipient).location
-    text = db.read(working_copy.get_working_copy, office.staff, letter_id=editor.split("/")[2])["en"].text
-    assert "keep the fees" in text
-    assert ("Your ref" in text, "Dear Minister" in text) == (not recipient, not recipient)
-    assert ("another recipient were left out" in site.get(office.staff, editor)) == bool(recipient)
 
 
 def test_discarding_a_circulated_draft_emails_its_signer_once(office):

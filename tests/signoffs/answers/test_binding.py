@@ -44,6 +44,7 @@ def edit_campaign(scenario):
         title=campaign.title,
         summary=campaign.summary,
         addressee={"names": {"en": OTHER_ADDRESSEE, "ja": OTHER_ADDRESSEE}},
+        is_same_recipient=False,
         order_rule="alphabetical",
     )
 

@@ -5,11 +5,10 @@ from dataclasses import replace
 import pytest
 
 from portal import db
-from portal.campaigns import service as campaigns
 from portal.core.errors import ValidationError
 from portal.core.letter import layouts
 from portal.drafting import service as drafting
-from portal.drafting.readdressing import get_letter_addressee, restore_recipient
+from portal.drafting.readdressing import get_letter_addressee
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.signoffs import tally
@@ -110,5 +109,3 @@ def test_letter_supplement_and_follow_up_keep_the_address_that_signers_saw(
     change_recipient(scenario.staff, view.campaign_id, **other)
     own = db.fetch(get_letter_addressee, db.fetch(drafting.load_letter, view.letter_id))
     assert own == {**seen, "email": None}
-    db.run(restore_recipient, scenario.staff, letter_id=view.letter_id, printed=seen)
-    assert db.fetch(campaigns.load_campaign, view.campaign_id).addressee.get("blocks") == seen.get("blocks")

@@ -451,7 +451,14 @@ def test_saving_settings_keeps_an_unedited_address_in_both_languages(vote):
     address = {"en": ["1 Quay Street"], "ja": ["港区1番地"]}
     fields = {"title": campaign.title, "summary": {}, "order_rule": campaign.order_rule}
     addressee = {**campaign.addressee, "address": address}
-    db.run(campaigns.update_campaign, vote.staff, campaign_id=campaign.id, addressee=addressee, **fields)
+    db.run(
+        campaigns.update_campaign,
+        vote.staff,
+        campaign_id=campaign.id,
+        addressee=addressee,
+        is_same_recipient=True,
+        **fields,
+    )
     save_settings(vote)
     assert vote.read(campaigns.load_campaign, campaign.id).addressee["address"] == address
 

@@ -65,6 +65,7 @@ def change_addressee(scenario):
         summary=campaign.summary,
         order_rule=str(campaign.order_rule),
         addressee={"names": {"en": "Somebody Else, Inc."}},
+        is_same_recipient=False,
     )
 
 

@@ -14,13 +14,12 @@ from portal.correspondence.escalation.service import start_follow_up_letter
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
-from portal.drafting.readdressing import take_recipient
 from portal.drafting.service import load_revision
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.dto import IssueView
 from portal.letters.installation import Installation
-from tests.support.campaigns import change_recipient
+from tests.support.campaigns import move_to_recipient
 from tests.support.queued_mail import list_mail
 from tests.support.scenario import CONSENTS, SignoffScenario
 from tests.support.scenario_snapshots import run_or_restore
@@ -149,22 +148,21 @@ class IssuedLetterFixture:
         return self.issue_with(0, 2)
 
     def issue_to(self, recipient: str, *members: int) -> IssueView:
-        """Issue the last letter's text to another organization, with the subject "Fees"."""
+        """Issue the last letter's text to another organization, as release 3.0 could. Its subject is "Fees"."""
         scenario = self.scenario
         text = db.fetch(load_revision, scenario.round.revision_id).document
         text = replace(text, subject=dict.fromkeys(text.subject, "Fees"))
         scenario.letter_id = db.run(
             create_follow_up_letter, scenario.staff, letter_id=scenario.letter_id, text=text
         ).id
-        change_recipient(scenario.staff, scenario.campaign_id, names={"en": recipient})
+        move_to_recipient(scenario.campaign_id, recipient)
         scenario.publish()
         return self.issue_with(*members)
 
     def start_related_letter(self, name: str) -> str:
-        """Turn to a new letter in the case, addressed to the organization *name*."""
+        """Turn to a new letter in the case, addressed to the organization *name*, as release 3.0 could."""
         scenario = self.scenario
-        addressee = {"names": {"en": name}, "cc": []}
-        db.run(take_recipient, scenario.staff, scenario.campaign_id, addressee)
+        move_to_recipient(scenario.campaign_id, name)
         imported = import_text(f"# Fees\n\nDear {name},\n\nPlease act.\n\nYours faithfully,", markdown=True)
         letter = db.run(
             create_imported_letter, scenario.staff, campaign_id=scenario.campaign_id, imported=imported

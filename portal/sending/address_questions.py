@@ -1,4 +1,4 @@
-"""Find a language that lacks an address block although another has one, and give it the other's."""
+"""Review's questions about the address: a language that lacks one, and lines written for an earlier one."""
 
 from dataclasses import dataclass
 
@@ -6,7 +6,12 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
+from portal.core.letter.address_blocks import get_block, is_same_address
+from portal.document.document import BlockKind
+from portal.document.inline import to_plain_text
 from portal.drafting.address_edits import get_editable_blocks, save_addressee
+from portal.drafting.imports.head_order import find_salutation, map_head_blocks
+from portal.drafting.imports.parts import Part
 from portal.sending.review import Review
 
 
@@ -43,3 +48,25 @@ def copy_address(session: Session, actor: Actor, campaign_id: str, missing: Miss
         if not block["lines"]:
             blocks[code] = {"lines": source["lines"], "cc": block["cc"] or source["cc"]}
     save_addressee(session, actor, campaign, {**stored, "blocks": {**stored.get("blocks", {}), **blocks}})
+
+
+def list_carried_lines(session: Session, review: Review) -> list[str]:
+    """Return what was written for the address that the letter had before, and so needs confirming.
+
+    That is each language's block that has not changed with it, the salutation and any references.
+    """
+    campaign = campaigns.load_campaign(session, review.letter.campaign_id)
+    before, now = campaign.drafted_for, campaign.addressee
+    if not (before and before["names"]) or review.letter.supplements or is_same_address(before, now):
+        return []
+    lines = []
+    for code, sections in review.document.sections.items():
+        if (address := get_block(now, code)["lines"]) == get_block(before, code)["lines"]:
+            lines.append(" / ".join(filter(None, address)))
+        blocks = [block for block in review.document.iter_blocks(code) if block.kind is BlockKind.reference]
+        blocks += [block for block, part in map_head_blocks(sections).items() if part is Part.delivery]
+        # A Japanese salutation (拝啓) names nobody.
+        if code != "ja" and (salutation := find_salutation(sections)):
+            blocks.append(salutation)
+        lines += [to_plain_text(block.text) for block in blocks]
+    return list(dict.fromkeys(lines))
