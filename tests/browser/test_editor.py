@@ -9,7 +9,7 @@ from werkzeug.serving import make_server
 
 from portal import db
 from portal.campaigns.service import load_campaign
-from portal.drafting.forms.recipient import format_boxes
+from portal.drafting.address_boxes import format_boxes
 from portal.drafting.imports import reader
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.web.installation import current_files

@@ -14,10 +14,10 @@ from portal.core.i18n.messages import get_localized_text
 from portal.core.permissions import Permission
 from portal.document.document import LANGUAGE, MAX_SUBJECT
 from portal.drafting import service as drafting
+from portal.drafting.address_boxes import format_boxes, read_file_boxes
 from portal.drafting.address_edits import parse_block
 from portal.drafting.address_fields import derive_addressee
 from portal.drafting.finished_pdf import list_pdf_notices
-from portal.drafting.forms.recipient import format_boxes, read_file_boxes
 from portal.drafting.imports import reader
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.service import (

@@ -43,11 +43,11 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
+from portal.drafting.address_boxes import drop_recipient_notice
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition import library
 from portal.drafting.composition.clauses import describe_review
 from portal.drafting.discussion import comments, proposal_queries
-from portal.drafting.forms.recipient import drop_recipient_notice
 from portal.drafting.imports import reader
 from portal.drafting.imports.service import (
     create_imported_letter,

@@ -28,6 +28,7 @@ from portal.document.document import Document, list_body_images
 from portal.document.edits import diff_change, get_block
 from portal.document.inline import to_plain_text
 from portal.drafting import service
+from portal.drafting.address_boxes import format_boxes
 from portal.drafting.composition.composer import format_address_with_agent
 from portal.drafting.discussion.passages import get_language_text, get_passage
 from portal.drafting.docx import importer, package, reader, writer
@@ -35,7 +36,6 @@ from portal.drafting.docx.accepted_text import ImportedChange
 from portal.drafting.docx.writer import MIMETYPE, DocxMetadata
 from portal.drafting.finished_pdf import require_typed_text
 from portal.drafting.forms.imports import get_upload_store
-from portal.drafting.forms.recipient import format_boxes
 from portal.drafting.readdressing import get_letter_addressee
 from portal.drafting.service import LetterView, RevisionView
 from portal.drafting.views.base import bp, is_letter_numbered

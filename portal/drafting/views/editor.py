@@ -25,12 +25,12 @@ from portal.document.edits import get_passage_source
 from portal.document.inline import escape_inline, to_plain_text
 from portal.document.validation import check_block_text
 from portal.drafting import exported_texts, images, service, working_copy
+from portal.drafting.address_boxes import read_file_boxes
 from portal.drafting.address_edits import move_blocks
 from portal.drafting.discussion import discarded
 from portal.drafting.discussion.passages import get_language_text
 from portal.drafting.docx.package import make_file_error
 from portal.drafting.forms.letters import build_edit_form, list_language_choices
-from portal.drafting.forms.recipient import read_file_boxes
 from portal.drafting.imports.comparison import record_differences
 from portal.drafting.imports.html import read_html
 from portal.drafting.imports.losses import summarize_losses

@@ -10,9 +10,9 @@ from portal.document import merge, plain_text
 from portal.document.document import Document
 from portal.document.redline import RedlineRow
 from portal.drafting import exported_texts
+from portal.drafting.address_boxes import read_file_boxes
 from portal.drafting.address_edits import merge_lines
 from portal.drafting.discussion.passages import get_language_text
-from portal.drafting.forms.recipient import read_file_boxes
 from portal.drafting.imports.reader import ImportedLetter
 from portal.drafting.service import LetterView
 from portal.web.context import current_actor

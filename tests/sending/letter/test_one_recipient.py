@@ -15,7 +15,7 @@ from portal.drafting.working_copy import get_working_copy
 from portal.evidence import service as evidence
 from portal.sending.drafts import list_signers
 from portal.web.installation import current_files
-from tests.api.scenario import create_api_client, token
+from tests.api.scenario import create_api_client
 from tests.support.app import client_of
 from tests.support.campaigns import change_recipient
 from tests.support.client import Browser
@@ -244,7 +244,7 @@ def test_program_must_say_whether_the_recipient_is_the_same(app_and_letter, way)
     app, issued = app_and_letter
     scenario = issued.scenario
     client, path = (
-        create_api_client(app, token(scenario.staff).secret),
+        create_api_client(app),
         f"/api/v1/campaigns/{scenario.campaign_id}",
     )
     if way == "replace":
