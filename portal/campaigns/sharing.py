@@ -7,7 +7,7 @@ Apart from `is_publishable`, reading searches nothing.
 A partial match is questioned only once, because repeating the question teaches staff to ignore it.
 """
 
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
@@ -25,6 +25,7 @@ from portal.campaigns.secrets import (
     Reader,
     SecretSearch,
     find_secrets,
+    list_inherited_terms,
     list_terms,
 )
 from portal.core.actor import Actor
@@ -34,11 +35,15 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.jobs.queue import enqueue_job
 from portal.lib.mentions import Mention, TermIndex
+from portal.lib.title_keys import fold
+from portal.members.member_merge import list_company_ids
 from portal.members.registry.service import roll_members
 
 EVERY_TEXT: Final = "\0all"
 """The key that hides all of a case's texts, until `correspondence.text_upgrade` has checked them."""
 MENTIONS_JOB: Final = "campaigns.report_mentions"
+UNREAD: Final = "\N{OBJECT REPLACEMENT CHARACTER}"
+"""Stands in a file's text for a part that could not be read, such as a scanned page."""
 _KEPT: Final = "campaigns:passage:kept"
 _SCOPES: Final = {"members": "", "recipient": "\0recipient ", "public": "\0sent ", "public_pages": "\0public"}
 """Prefixes the scope of what staff kept for each kind of reader. The log depends on these values."""
@@ -54,6 +59,11 @@ class SharedFile:
     name: str
     text: str | None = None
 
+    @property
+    def is_searchable(self) -> bool:
+        """Whether ``text`` is all that the file says."""
+        return bool(self.text and self.text.strip() and UNREAD not in self.text)
+
 
 def require_shareable(
     session: Session,
@@ -61,21 +71,43 @@ def require_shareable(
     campaign_id: str,
     reader: Reader,
     texts: Mapping[str, Any],
-    files: Iterable[SharedFile] = (),
+    files: Sequence[SharedFile] = (),
 ) -> None:
     """Check everything that staff send to a *reader* or share with it, and log the passages that they kept.
 
     *texts* maps each field's name to a string or JSON value. Leave out the files that the reader's edition
     prints. If a passage that may be a secret was not kept, raise `UnconfirmedPassagesError` for a page, and
     `ValidationError` for a program, or for staff who went back to the form. Both reveal the secret, so pass
-    only what staff wrote or uploaded.
+    only what staff wrote or uploaded. A file that is not searchable counts as such a passage, if the case
+    has a secret from the reader.
     """
     search = SecretSearch(session, campaign_id, reader)
     values = [*texts.items(), *((file.field, f"{file.name}\n{file.text or ''}") for file in files)]
     found = [(value, problem) for field, value in values for problem in _find_problems(search, field, value)]
+    unread = [file for file in files if not file.is_searchable]
+    if unread and (owners := _list_secret_owners(search)):
+        found += [(file.name, _build_file_problem(file, owners)) for file in unread]
     _require_kept(search, actor, found)
     if actor and reader == MEMBERS:  # An earlier text with the same words may be hidden.
         unhide(session, campaign_id, [text.strip() for text in list_strings(texts)])
+
+
+def _list_secret_owners(search: SecretSearch) -> tuple[Mapping[str, str], ...]:
+    """Return the names of the companies that have a secret from the search's reader."""
+    session, campaign_id, reader = search.session, search.campaign_id, search.reader
+    secret, public = list_terms(
+        session, campaign_id, edition="addressee" if reader == RECIPIENT else "public"
+    )
+    shown = {fold(term.text) for term in public}
+    inherited = (term for term in list_inherited_terms(session, campaign_id) if fold(term.text) not in shown)
+    owner_ids = {owner_id for term in (*secret, *inherited) for owner_id in term.owner_ids}
+    own_ids = list_company_ids(session, reader.member_id) if reader.member_id else ()
+    return tuple(owner.names for owner in roll_members(session, sorted(owner_ids.difference(own_ids))))
+
+
+def _build_file_problem(file: SharedFile, owners: tuple[Mapping[str, str], ...]) -> PassageError:
+    message = msg("“%(name)s” cannot be searched for withheld names and titles.", name=file.name)
+    return PassageError(file.field, message, file.name, "", owners, digest_of([UNREAD, file.name]))
 
 
 def list_stored_problems(

@@ -21,7 +21,7 @@ EVIDENCE_TABLES: Final = (
     *("countersigning", "countersignature", "round_snapshot", "deferred_signoff", "signed_name"),
     *("letter_issue", "letter_edition", "letter_archival_copy", "letter_number"),
     *("letter_notice", "delivery", "response", "stage_move", "negotiation_mandate", "negotiation_opinion"),
-    *("case_note", "voided_entry", "demand_link", "shared_entry_file"),
+    *("case_note", "voided_entry", "demand_link", "shared_entry_file", "shared_response"),
 )
 """Tables whose columns are all readable. A new table stays hidden until it is listed here."""
 

@@ -36,7 +36,8 @@ class PassageError(FieldError):
     """A ``passage`` that may mention the secret ``term`` of the companies with the names ``owners``.
 
     Show it only to staff, who keep the passage by sending back its ``digest``. One that ``is_guess`` has only
-    the leading words of a name, or a short title without quotation marks.
+    the leading words of a name, or a short title without quotation marks. If ``passage`` is empty, ``term``
+    names a file that could not be searched.
     """
 
     term: str

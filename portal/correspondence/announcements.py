@@ -16,7 +16,10 @@ from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.correspondence import emails, service
 from portal.correspondence.demand_status import DemandStatus, Mention
+from portal.correspondence.models import Response
 from portal.correspondence.signatories import list_signatory_members
+from portal.letters import service as letters
+from portal.letters.dto import IssueView
 from portal.letters.register.queries import list_issued_campaign_ids
 from portal.members.setup.settings import get_time_zone
 
@@ -25,23 +28,32 @@ _MAX_DAYS_OVERDUE: Final = 7
 _LOG_KIND: Final = "correspondence:notification:queued"
 
 
-def announce_responses(session: Session, actor: Actor, *, campaign_id: str, response_id: str | None) -> None:
-    """Email each signatory once per letter about the responses that are new to it, or only *response_id*."""
+def announce_response(session: Session, actor: Actor, *, campaign_id: str, response_id: str | None) -> None:
+    """Email the signatories about a response, unless staff have since voided it or stopped sharing it.
+
+    A job that release 3.0 queued for a change of member access has no *response_id*, and sends nothing.
+    """
     campaigns.lock_campaign(session, campaign_id)
-    for member_id in list_signatory_members(session, campaign_id):
-        # Read as the company, so that the email follows the same rules as its page. That page shows
-        # the date and outcomes even of a response whose text is withheld.
-        reader = replace(actor, member_id=member_id, roles=frozenset({Role.signatory}))
-        for letter in service.get_correspondence(session, reader, campaign_id=campaign_id).issues:
-            events = [
-                event
-                for response in letter.responses
-                if response_id in {None, response.id}
-                if not _was_notified(session, event := f"response:{response.id}:{member_id}")
-            ]
-            if events and emails.notify_response(session, actor, letter.issue, member_id):
-                for event in events:
-                    _mark_notified(session, actor, event)
+    row = session.get(Response, response_id) if response_id else None
+    if row is None or row.void_reason or not row.is_shared_with_members:
+        return
+    issue = letters.get_issue(session, actor, row.issue_id)
+    for member_id in list_members_to_notify(session, actor, issue, row.id):
+        if emails.notify_response(session, actor, issue, member_id):
+            _mark_notified(session, actor, f"response:{row.id}:{member_id}")
+
+
+def list_members_to_notify(session: Session, actor: Actor, issue: IssueView, response_id: str) -> list[str]:
+    """Return the signatories that can read the shared responses to *issue*, and were not told of this one."""
+    return [
+        member_id
+        for member_id in list_signatory_members(session, issue.campaign_id)
+        # Read as the company, so that the email follows the same rules as its page.
+        if service.may_read_entries(
+            session, replace(actor, member_id=member_id, roles=frozenset({Role.signatory})), issue.id
+        )
+        and not _was_notified(session, f"response:{response_id}:{member_id}")
+    ]
 
 
 def list_overdue_cases(session: Session, actor: Actor, settings: Settings) -> list[str]:

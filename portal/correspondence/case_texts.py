@@ -50,12 +50,17 @@ def list_case_texts(session: Session, campaign_id: str) -> list[CaseText]:
     return [text for text in texts.values() if text.is_public or text.key not in staying]
 
 
+def join_response_texts(reply: Response) -> str:
+    """Return the typed text that members can read of a shared response."""
+    file_name = reply.file_name if reply.is_file_shared else None
+    return "\n".join(list_strings([reply.from_text, reply.summary, file_name]))
+
+
 def _iter_entries(session: Session, campaign_id: str) -> Iterator[CaseText]:
     issue_ids = list_sealed_ids(session, campaign_id)
     responses = sa.select(Response).where(Response.issue_id.in_(issue_ids), Response.void_reason.is_(None))
-    for reply in session.scalars(responses.order_by(Response.id)):
-        file_name = reply.file_name if reply.is_file_shared else None
-        content = "\n".join(list_strings([reply.from_text, reply.summary, file_name]))
+    for reply in session.scalars(responses.where(Response.is_shared_with_members).order_by(Response.id)):
+        content = join_response_texts(reply)
         yield CaseText(label=msg("Response"), key=reply.id, content=content, edit_issue_id=reply.issue_id)
     deliveries = sa.select(Delivery).where(Delivery.issue_id.in_(issue_ids), Delivery.void_reason.is_(None))
     for sent in session.scalars(deliveries.where(Delivery.is_copy.is_not(True)).order_by(Delivery.id)):

@@ -37,9 +37,9 @@ class CaseEvent:
     ``kind`` is issued, published, ended, sent, delivered, failed, response, deadline, enquiry, withdrawal,
     name_removed, mandate, stage or note. ``audience`` is the widest group that may learn of it; ``company``
     means only the one concerned. It covers the time, message and ``outcomes`` (by demand number in
-    ``issue``), but ``details`` and ``files`` are never for outsiders, and ``staff_note`` is not for filing
-    either. ``entry_id`` identifies a delivery, response or note. ``is_file_shared`` is None unless staff can
-    share the event's file with members.
+    ``issue``), but ``details`` and ``files`` are never for outsiders, and ``staff_note``, which may be a
+    member's reason, is not for filing either. ``entry_id`` identifies a delivery, response or note.
+    ``is_file_shared`` is None unless staff can share the event's file with members.
     """
 
     at: datetime
@@ -59,11 +59,15 @@ class CaseEvent:
 
 @dataclass(frozen=True)
 class Chronology:
-    """A case's letters and demands (``view``), and its events, oldest first, with times in ``zone``."""
+    """A case's letters and demands (``view``), and its events, oldest first, with times in ``zone``.
+
+    One that ``omits_answers`` has had its responses removed, so their absence means nothing.
+    """
 
     view: CorrespondenceView
     events: tuple[CaseEvent, ...]
     zone: ZoneInfo
+    omits_answers: bool = False
 
     @property
     def latest_response(self) -> CaseEvent | None:
@@ -195,10 +199,11 @@ def iter_letter_events(letter: IssueCorrespondence) -> Iterator[CaseEvent]:
             msg("Response to %(reference)s received", reference=reference),
             (response.from_text, response.summary or msg("Only staff can see this text."), *outcomes),
             (response.file,),
+            audience="outsiders" if response.is_shared else "staff",
             outcomes=response.assessed,
             entry_id=response.id,
             void_reason=response.void_reason,
-            is_file_shared=response.is_file_shared,
+            is_file_shared=response.is_file_shared if response.is_shared else None,
         )
     if issue.ended_at:
         yield event(
@@ -253,9 +258,8 @@ def _iter_staff_events(session: Session, actor: Actor, view: CorrespondenceView)
     for issue in (letter.issue for letter in view.issues):
         for gone in list_withdrawal_details(session, actor, issue_id=issue.id)[0]:
             message = msg("Signature withdrawn from %(reference)s", reference=issue.reference)
-            yield CaseEvent(
-                gone.at, "withdrawal", message, (multilingual_message(gone.names), gone.reason), issue=issue
-            )
+            name = multilingual_message(gone.names)
+            yield CaseEvent(gone.at, "withdrawal", message, (name,), issue=issue, staff_note=gone.reason)
         removals = get_name_removals(list_notices(session, issue.id), "public")
         for company in roll_members(session, list(removals)) if removals else ():
             message = msg("Name removed from the public page of %(reference)s", reference=issue.reference)

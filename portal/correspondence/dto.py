@@ -145,7 +145,7 @@ def list_unknown_outcomes(deliveries: Sequence[DeliveryView]) -> tuple[DeliveryV
 
 @dataclass(frozen=True, kw_only=True)
 class ResponseView:
-    """A response from the addressee. ``assessed`` is keyed by demand number."""
+    """A response from the addressee. ``assessed`` is keyed by demand number, and may omit any demand."""
 
     id: str
     issue_id: str
@@ -155,6 +155,7 @@ class ResponseView:
     file: Attachment | None
     assessed: Mapping[int, Assessment]
     void_reason: str | None = None
+    is_shared: bool = False
     is_file_shared: bool = False
 
 
@@ -225,6 +226,11 @@ class CorrespondenceView:
     demands: tuple[DemandStatus, ...] = ()
     """The demands of the letters in force, each once, as first made."""
 
+    @property
+    def unshared_responses(self) -> list[ResponseView]:
+        """The responses that only staff know of."""
+        return [response for letter in self.issues for response in letter.responses if not response.is_shared]
+
 
 def _build_attachment(name: str | None, digest: str | None, is_visible: bool) -> Attachment | None:
     return Attachment(name or digest, digest) if digest and is_visible else None
@@ -274,6 +280,7 @@ def build_response_view(actor: Actor, row: Response) -> ResponseView:
         file=_build_attachment(row.file_name, row.file_digest, actor.is_staff or row.is_file_shared),
         assessed=assessed,
         void_reason=row.void_reason,
+        is_shared=row.is_shared_with_members,
         is_file_shared=row.is_file_shared,
     )
 

@@ -22,10 +22,8 @@ from portal.signoffs.rounds.queries import build_round_view, list_roll_member_id
 REPLIES_JOB: Final = "correspondence.announce_replies"
 
 
-def announce_replies(
-    session: Session, actor: Actor, campaign_id: str, response_id: str | None = None
-) -> None:
-    """Enqueue the job that announces one response, or all of them, to the signatories that may read it."""
+def announce_response(session: Session, actor: Actor, campaign_id: str, response_id: str) -> None:
+    """Enqueue the job that announces a shared response to the signatories that may read it."""
     payload = {"campaign_id": campaign_id, "response_id": response_id}
     queue.enqueue_job(session, REPLIES_JOB, f"{REPLIES_JOB}:{new_id()}", payload, actor.at)
 

@@ -14,7 +14,7 @@ from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.correspondence import case_demands, chronology, file_sharing, service, validators
+from portal.correspondence import case_demands, chronology, service, validators
 from portal.correspondence.dto import Attachment, ResponseView
 from portal.correspondence.models import CaseNote, DemandLink, VoidedEntry
 
@@ -81,28 +81,14 @@ def void_entry(session: Session, actor: Actor, *, campaign_id: str, entry_id: st
 
 
 def record_response(
-    session: Session,
-    actor: Actor,
-    /,
-    *,
-    replaces: str | None = None,
-    shared_text: str | None = None,
-    **values: Any,
+    session: Session, actor: Actor, /, *, replaces: str | None = None, **values: Any
 ) -> ResponseView:
-    """Call `service.record_response`, and void the earlier version that it *replaces*, if any.
-
-    To share the response's file, pass the result of `file_sharing.extract_text` as *shared_text*.
-    """
+    """Call `service.record_response`, and void the earlier version that it *replaces*, if any."""
     campaign_id = service.get_correspondence_issue(session, actor, issue_id=values["issue_id"]).campaign_id
     if replaces:
         reason = msg("Replaced by an edited version.").render(actor.language)
         void_entry(session, actor, campaign_id=campaign_id, entry_id=replaces, reason=reason)
-    saved = service.record_response(session, actor, **values)
-    if saved.file and shared_text is not None:
-        file_sharing.set_file_shared(
-            session, actor, entry_id=saved.id, digest=saved.file.digest, is_shared=True, text=shared_text
-        )
-    return service.get_response(session, actor, response_id=saved.id)
+    return service.record_response(session, actor, **values)
 
 
 def link_demand(session: Session, actor: Actor, *, issue_id: str, number: int, repeats: str) -> None:

@@ -1,5 +1,8 @@
 """Share the file of a response or delivery with members. Each file is staff-only until it is chosen."""
 
+import re
+from typing import Final
+
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
@@ -16,15 +19,24 @@ from portal.correspondence.models import Delivery, Response, SharedEntryFile
 from portal.letters.register.queries import get_issue_row
 from portal.lib.pdf.uploads.service import UnusablePdfError, clean_pdf
 
+_PLAIN_TEXT_EXTENSIONS: Final = (".txt", ".md", ".csv")
+_ENCODED_TEXT: Final = re.compile(r"[\x00\x1b]|^Content-Transfer-Encoding:", re.IGNORECASE | re.MULTILINE)
+"""What shows that valid UTF-8 is really UTF-16, ISO-2022-JP or an email's source."""
 
-def extract_text(data: bytes) -> str:
-    """Return the text of a PDF or a UTF-8 file, or "" if it cannot be read. Call it outside a transaction."""
+
+def extract_text(name: str, data: bytes) -> str:
+    """Return a file's text, with `sharing.UNREAD` for what cannot be read. Call it outside a transaction.
+
+    Only a PDF with text on every page and a plain UTF-8 file are read in full. Markup can encode a name.
+    """
     try:
         if b"%PDF-" in data[:1024]:
-            return "\n".join(paragraph for page in clean_pdf(data).texts for paragraph in page)
-        return data.decode()
+            return "\n".join("\n".join(page).strip() or sharing.UNREAD for page in clean_pdf(data).texts)
+        text = data.decode()
     except UnusablePdfError, UnicodeDecodeError:
-        return ""
+        return sharing.UNREAD
+    is_plain = name.lower().endswith(_PLAIN_TEXT_EXTENSIONS) and not _ENCODED_TEXT.search(text)
+    return text if is_plain else f"{text}\n{sharing.UNREAD}"
 
 
 def get_file(session: Session, actor: Actor, *, entry_id: str, digest: str) -> Attachment:
@@ -41,7 +53,7 @@ def set_file_shared(
     """Let the members who can read an entry download one of its files, or stop them.
 
     *text* is the result of `extract_text`, if the file *is_shared*. It and the file's name must pass
-    `sharing.require_shareable`. Raise `Conflict` if the entry is void.
+    `sharing.require_shareable`. Raise `Conflict` if the entry is void, or is a response that is not shared.
     """
     file = get_file(session, actor, entry_id=entry_id, digest=digest)
     entry = _get_entry(session, entry_id)
@@ -49,6 +61,8 @@ def set_file_shared(
     campaigns.lock_campaign(session, campaign_id)
     if entry.void_reason:
         raise Conflict(msg("This entry has been voided."))
+    if is_shared and isinstance(entry, Response) and not entry.is_shared_with_members:
+        raise Conflict(msg("Share the response before its file."))
     if is_shared:
         files = [sharing.SharedFile("is_file_shared", file.name, text)]
         sharing.require_shareable(session, actor, campaign_id, MEMBERS, {}, files)

@@ -97,9 +97,6 @@ class ResponseForm(Form):
     summary = TextAreaField(_l("Short summary"), [InputRequired(), Length(max=8_000)])
     file = FileField(_l("Copy of the response"))
     file_name = StringField(_l("File name"), [Length(max=200)])
-    is_file_shared = BooleanField(_l("Share this file with members"))
-    is_old_file_shared = BooleanField()
-    """Applies to the file that an edited response keeps, so that a new upload does not inherit it."""
 
     numbers: tuple[int, ...] = ()
 
@@ -109,20 +106,28 @@ class ResponseForm(Form):
 
     def get_assessments(self) -> dict[int, Assessment]:
         """Return the selected assessments by demand number."""
-        return {number: Assessment(self.demand_field(number).data) for number in self.numbers}
+        outcomes = {number: self.demand_field(number).data for number in self.numbers}
+        return {number: Assessment(outcome) for number, outcome in outcomes.items() if outcome}
 
 
 def build_response_form(demands: tuple[Demand, ...], **defaults: Any) -> ResponseForm:
-    """Build a response form with a required assessment field, with no default, for each demand."""
+    """Build a response form with an optional assessment field for each demand."""
+    choices = [("", _l("No outcome")), *ASSESSMENT_LABELS.items()]
     fields: dict[str, Any] = {
         f"demand_{demand.number}": RadioField(
-            _l("Demand %(n)s", n=demand.number), [InputRequired()], choices=list(ASSESSMENT_LABELS.items())
+            _l("Demand %(n)s", n=demand.number), choices=choices, default=""
         )
         for demand in demands
     }
     fields["numbers"] = tuple(demand.number for demand in demands)
     form: ResponseForm = type("AssessedResponseForm", (ResponseForm,), fields)(data=defaults)
     return form
+
+
+class ResponseSharingForm(Form):
+    """Share a response with members."""
+
+    is_file_shared = BooleanField(_l("Share this file with members"))
 
 
 class NoteForm(Form):

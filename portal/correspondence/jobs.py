@@ -18,7 +18,7 @@ def register_jobs(jobs: JobRegistry) -> None:
     jobs.add_handler(
         Lane.slow,
         emails.REPLIES_JOB,
-        lambda actor, payload: db.run(announcements.announce_responses, actor, **payload),
+        lambda actor, payload: db.run(announcements.announce_response, actor, **payload),
     )
     jobs.add_handler(Lane.slow, MENTIONS_JOB, text_review.report_mentions)
     jobs.add_periodic(

@@ -168,6 +168,14 @@ class Delivery(Base):
         return self.state is DeliveryState.prepared and self.message_key is not None
 
 
+class SharedResponse(Base):
+    """Marks a response that members may know of. The log records who shared it, and when."""
+
+    __tablename__ = "shared_response"
+
+    response_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("response.id"), primary_key=True)
+
+
 class Response(Base):
     """A response from the addressee, as received. Later responses do not change it."""
 
@@ -188,6 +196,10 @@ class Response(Base):
     recorded_at: Mapped[datetime] = mapped_column(Instant)
     recorded_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
     void_reason: Mapped[str | None] = _map_void_reason(id)  # noqa: A003 - the column
+    is_shared_with_members: Mapped[bool] = column_property(
+        sa.exists().where(SharedResponse.response_id == id).correlate_except(SharedResponse),  # noqa: A003 - the column
+        expire_on_flush=False,
+    )
     is_file_shared: Mapped[bool] = _map_is_shared(id, file_digest)  # noqa: A003 - the column
 
     @property

@@ -21,7 +21,7 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
-from portal.correspondence import case_demands, demand_status, emails, validators
+from portal.correspondence import case_demands, demand_status, validators
 from portal.correspondence.demand_status import Assessment, Demand, DemandStatus, Mention
 from portal.correspondence.dto import (
     Attachment,
@@ -60,7 +60,7 @@ from portal.letters.register.queries import get_issue_row
 from portal.notifications import outbox
 
 _IS_SHARED_DELIVERY: Final = sa.and_(Delivery.is_copy.is_not(True), Delivery.void_reason.is_(None))
-_IS_SHARED_RESPONSE: Final = Response.void_reason.is_(None)
+_IS_SHARED_RESPONSE: Final = sa.and_(Response.is_shared_with_members, Response.void_reason.is_(None))
 _SEALED_STATES: Final = frozenset({"sealed", "published", "superseded", "withdrawn"})
 """The issue states in which there is a sealed letter to deliver or respond to."""
 
@@ -74,7 +74,8 @@ def get_correspondence(
     """Return a campaign's letters, oldest first, with deliveries, responses, demands and inquiries.
 
     *today* is the date in the association's time zone, in which deadlines are counted. Without it, no demand
-    is overdue or has days left. Raise `NotFound` if the actor has no access to the campaign.
+    is overdue or has days left. Nor is any for a member, because an unshared response may have answered it.
+    Raise `NotFound` if the actor has no access to the campaign.
     """
     require_permission(actor, Permission.correspondence_read)
     require_participant(session, actor, campaign_id)
@@ -145,7 +146,8 @@ def _load_letters(
     received.sort(key=lambda row: (row.received_at, row.id))
     deliveries = mark_enclosed([_to_delivery_view(session, actor, row) for row in sent], issues)
     responses = [_to_response_view(session, actor, row) for row in received]
-    demands = _track_demands(session, issues, [row for row in responses if not row.void_reason], today)
+    counted = [row for row in responses if not row.void_reason]
+    demands = _track_demands(session, issues, counted, today if actor.is_staff else None)
     if access is MemberAccess.standing:
         deliveries, responses = [], []
     entries = (
@@ -200,7 +202,7 @@ def _is_withheld(session: Session, actor: Actor, row: Delivery | Response) -> bo
     )
 
 
-def hide_secret_entry(session: Session, actor: Actor, row: Delivery | Response, *texts: str | None) -> bool:
+def hide_secret_entry(session: Session, actor: Actor, row: Delivery, *texts: str | None) -> bool:
     """Hide the entry, and return True, if its new *texts* may mention a secret. Internal to this package."""
     campaign_id = get_issue_row(session, row.issue_id).campaign_id
     return sharing.hide_if_secret(
@@ -458,10 +460,10 @@ def record_response(
     assessed: Mapping[int, Assessment],
     file: Attachment | None = None,
 ) -> ResponseView:
-    """Record a response from the addressee, with an assessment for each of the letter's demands.
+    """Record a response from the addressee, with an assessment for any of the letter's demands.
 
-    A text that may mention a secret is hidden from other companies until staff share it.
-    Raise `ValidationError` if an assessment is missing or refers to an unknown demand.
+    Only staff can see it until `response_sharing.share_response` is called.
+    Raise `ValidationError` if an assessment refers to an unknown demand.
     """
     require_permission(actor, Permission.response_record)
     issue = _require_sealed(get_correspondence_issue(session, actor, issue_id=issue_id))
@@ -482,27 +484,28 @@ def record_response(
     session.flush()
     payload = {"issue": issue.id, "assessed": row.assessed, "file": row.file_digest}
     log.append(session, actor, "correspondence:response:recorded", row.id, payload)
-    is_hidden = hide_secret_entry(session, actor, row, row.from_text, row.summary)
-    if not (is_hidden and actor.is_interactive):  # Otherwise, it is announced when staff share it.
-        emails.announce_replies(session, actor, issue.campaign_id, row.id)
     return build_response_view(actor, row)
 
 
 def _validate_assessments(demands: Iterable[Demand], assessed: Mapping[int, Assessment]) -> None:
     numbers = {demand.number for demand in demands}
-    missing = [
-        FieldError(f"demand {number}", msg("Select an outcome for this demand."))
-        for number in sorted(numbers - assessed.keys())
-    ]
-    unknown = [
+    if unknown := [
         FieldError(f"demand {number}", msg("Demand not found in this letter."))
         for number in sorted(assessed.keys() - numbers)
-    ]
-    if missing or unknown:
-        raise ValidationError(missing + unknown)
+    ]:
+        raise ValidationError(unknown)
 
 
 # --- Helpers ---
+
+
+def may_read_entries(session: Session, actor: Actor, issue_id: str) -> bool:
+    """Return True if the actor may read a letter's deliveries and shared responses."""
+    try:
+        _require_access(session, actor, issue_id)
+    except NotFound:
+        return False
+    return True
 
 
 def _require_access(session: Session, actor: Actor, issue_id: str) -> MemberAccess:

@@ -74,8 +74,6 @@ def set_text_shared(
             sharing.keep_exhibit_text(session, actor, campaign_id, text.content, is_title=text.is_title)
     else:
         sharing.hide(session, campaign_id, text.key)
-    if is_shared and text.edit_issue_id:
-        emails.announce_replies(session, actor, campaign_id, text.key)
     kind = "campaigns:text:shared" if is_shared else "campaigns:text:hidden"
     log.append(session, actor, kind, campaign_id, {"text": digest})
 

@@ -14,7 +14,6 @@ from portal.campaigns.recipients import is_same_or_respelled
 from portal.core.actor import Actor, get_code_request_id, require_permission
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
-from portal.correspondence import emails
 from portal.correspondence.dto import has_same_recipient
 from portal.correspondence.models import Delivery, DeliveryState, MemberAccess, MemberAccessSetting
 from portal.correspondence.signatories import list_signatory_members, map_signatures
@@ -114,7 +113,5 @@ def set_member_access(
     """Set what members may see, including of earlier correspondence. May raise `NotFound`."""
     require_permission(actor, Permission.campaign_edit)
     campaigns.lock_campaign(session, campaign_id)
-    if get_member_access(session, campaign_id) is MemberAccess.standing:
-        emails.announce_replies(session, actor, campaign_id)
     session.merge(MemberAccessSetting(campaign_id=campaign_id, sight=member_access))
     log.append(session, actor, "correspondence:sight:set", campaign_id, {"sight": member_access.value})

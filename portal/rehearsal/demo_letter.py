@@ -24,6 +24,7 @@ from portal.correspondence import service as correspondence
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import ManualDelivery
 from portal.correspondence.models import DeliveryChannel
+from portal.correspondence.response_sharing import share_response
 from portal.drafting import tracked_requests
 from portal.drafting.imports.reader import ImportedLetter, import_text
 from portal.drafting.service import load_revision
@@ -189,7 +190,7 @@ def _record_dispute(
         at=min(actor.at, sent_at + timedelta(hours=1)),
     )
     correspondence.record_delivery(session, actor, issue_id=issue_id, sent=sent)
-    correspondence.record_response(
+    response = correspondence.record_response(
         session,
         actor,
         issue_id=issue_id,
@@ -198,6 +199,7 @@ def _record_dispute(
         summary="The listed copies have been removed. Driftwood Stream will not filter new uploads.",
         assessed=dict(enumerate(map(Assessment, ("met", "refused", "unanswered")), start=1)),
     )
+    share_response(session, actor, response_id=response.id)
 
 
 def _send_letter_to_publish(staff: Actor, signers: list[Signer]) -> RoundView:

@@ -27,6 +27,7 @@ from portal.members.seats.service import list_active_seats
 from portal.rehearsal import scenario
 from portal.signoffs.service import get_round_unchecked
 from portal.signoffs.tally import get_verdict
+from tests.support.correspondence.rows import record_shared_response
 from tests.support.issuing import close_and_countersign, issue_letter
 from tests.support.rows import query_column
 
@@ -116,7 +117,7 @@ def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
     assessed = {demand.number: Assessment.refused for demand in demands}
     assessed[demands[0].number] = Assessment.partly
     db.run(
-        correspondence.record_response,
+        record_shared_response,
         staff,
         issue_id=issue_id,
         received_at=staff.at,

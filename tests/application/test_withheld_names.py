@@ -39,6 +39,7 @@ from portal.sending.signers import Signer
 from portal.web.access import PUBLIC, get_endpoint_access
 from tests.application.unsearched_routes import UNSEARCHED
 from tests.support.app import client_of
+from tests.support.correspondence.rows import record_shared_response
 from tests.support.disclosure import Campaign
 from tests.support.drafting.word_editor import WordSimulator
 from tests.support.pdf_files import make_pdf
@@ -129,16 +130,11 @@ ISSUED = (
         {"member": "{member_id}", "text": "News?"},
     ),
     Probe("correspondence.share_file", {"digest": "{file_digest}"}, {"do": "share"}),
-    Probe(
-        "correspondence.respond",
-        {"file": Pdf()},
-        {**REPLY, "received_at": "{now_field}", "is_file_shared": "y"},
-    ),
+    Probe("correspondence.share_response", {"is_file_shared": "y"}),
     Probe("correspondence.email_signatories", "message_en"),
     Probe("correspondence.send", "subject note copy_note", EMAIL),
     Probe("correspondence.prepare", "to_text tracking", POSTED),
     Probe("correspondence.dispatch", "tracking", {"at": "{now_field}"}),
-    Probe("correspondence.respond", "from_text summary", {**REPLY, "received_at": "{now_field}"}),
     Probe("correspondence.publication", "press_en", {"save": "y", "with_press": "y"}),
     Probe("correspondence.supplements", "text_en text_ja", {"text_en": "Note.", "text_ja": "注記。"}),
     Probe("letters.withdraw", "reason"),
@@ -152,9 +148,7 @@ ISSUED = (
         {**REPLY, "received_at": "{now}", "assessed": "{assessed}", "is_file_shared": True},
     ),
     Probe("v1.dispatch_delivery", "tracking", {"at": "{now}"}),
-    Probe(
-        "v1.record_response", "from_text summary", {**REPLY, "received_at": "{now}", "assessed": "{assessed}"}
-    ),
+    Probe("v1.record_response", "from_text summary", {**REPLY, "received_at": "{now}", "is_shared": True}),
 )
 SIGNER = {"company": "Company 0, Inc.", "name": "Ann Lee", "email": "ann@company.example"}
 FOLLOW_UP = (
@@ -358,7 +352,7 @@ def test_withheld_name_is_stopped_after_issuing(stage):
     file = Attachment("reply.pdf", case.installation.files.put(make_pdf(f"For {NAME}")))
     assessed = {demand.number: Assessment.refused for demand in demands}
     reply = db.run(
-        correspondence.record_response,
+        record_shared_response,
         staff,
         **issue,
         **REPLY,

@@ -4,6 +4,7 @@ _BY_REASON = {
     "It takes no text or file.": """
         campaigns.invite correspondence.cancel_embargo correspondence.case_file
         correspondence.link_demand correspondence.request_mandates correspondence.sight
+        correspondence.unshare_response
         drafting.accept drafting.ask_counsel drafting.reopen drafting.resolve drafting.rules
         drafting.withdraw_comment drafting.withdraw_proposal evidence.decline evidence.notice evidence.remove
         letters.draft letters.make_bundle letters.reserve signoffs.abandon signoffs.comment
@@ -37,6 +38,7 @@ _BY_REASON = {
     "Its file and the file's name are staff-only, and are searched when the file is shared.": """
         correspondence.confirm v1.confirm_delivery
     """,
+    "It records a staff-only response, which is searched when it is shared.": "correspondence.respond",
     "It stores a text that is searched when the list is returned.": "works.remark",
     "It shares or uses a stored text, with the search of the form that took it.": """
         correspondence.keep_omitted correspondence.texts works.list_columns

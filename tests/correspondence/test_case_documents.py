@@ -55,6 +55,7 @@ from portal.worker import make_worker
 from tests.support.actors import make_actor
 from tests.support.app import client_of
 from tests.support.arguments import make_offline_entry
+from tests.support.correspondence.rows import record_shared_response
 from tests.support.disclosure import Campaign
 from tests.support.factories import make_person
 from tests.support.members.authority import make_basis
@@ -84,7 +85,7 @@ def deliver(issued, **more):
 def respond(issued, *outcomes, at=AT):
     assessed = {demand.number: Assessment.unanswered for demand in issued.run(service.list_issue_demands)}
     return issued.run(
-        service.record_response,
+        record_shared_response,
         issued.scenario.at(issued.scenario.staff, at),
         received_at=at,
         from_text="Legal",
@@ -528,7 +529,7 @@ def test_litigation_file_has_scans_mandates_and_dated_withdrawals(issued):
     scenario.sign = sign_on_paper
     issued.issue_supplement(3)
     scenario.sign, scenario.round = sign, issued.round
-    withdrawal = scenario.withdraw(1, at=NEXT_MORNING).signoff
+    withdrawal = scenario.withdraw(1, at=NEXT_MORNING, reason="We settled.").signoff
     db.run(mandates.set_mandate, issued.member(0), **scope, given=True)
     circle = db.read(mandates.get_negotiation_clearance, scenario.staff, **scope).circle
     for reason in ("Small share.", "Still small."):
@@ -546,13 +547,11 @@ def test_litigation_file_has_scans_mandates_and_dated_withdrawals(issued):
         path for path in files if path.startswith("correspondence/") and files[path]() == b"We approve."
     )
     assert f"{scan} (scan.txt)" in files["answers.ja.txt"]().decode()
-    assert b"(power.pdf)" in files["answers.en.txt"]()
+    assert b"(power.pdf)" in files["not-for-filing/notes.en.txt"]()  # It came with the withdrawal.
     reference, chronology = issued.letter.reference, files["chronology.en.txt"]().decode()
     assert f"2026-11-22 07:30  Signature withdrawn from {reference}\n    Company 1" in chronology
-    assert b'"decision": "withdraw"' in files[f"{reference}/association/answers/{withdrawal.id}.json"]()
-    (receipt,) = (
-        path for path in files if path.startswith(f"{reference}/association/answers/2026-11-22-Company-1")
-    )
+    assert b'"decision": "withdraw"' in files[f"not-for-filing/answers/{withdrawal.id}.json"]()
+    (receipt,) = (path for path in files if path.startswith("not-for-filing/answers/2026-11-22-Company-1"))
     assert "-Approved-Company-3" in scan
     assert files[receipt]().startswith(b"%PDF")
     assert receipt in files["answers.en.txt"]().decode()
@@ -565,7 +564,10 @@ def test_litigation_file_has_scans_mandates_and_dated_withdrawals(issued):
     assert re.search(
         r"To: legal@labs.example\n.*\nEdition: recipient\nStatus: .+\n\nPlease read this.", email
     )
-    assert f"[Voided: Wrong case] Response to {reference}" in chronology
+    assert f"[Voided: Wrong case] Response to {reference}" in files["not-for-filing/notes.en.txt"]().decode()
+    texts = [path for path in files if path.endswith((".txt", ".json")) and "exhibit" not in path]
+    for text in (b"We settled.", b"Wrong case", b"Private summary", b"Private meeting"):
+        assert {path.split("/")[0] for path in texts if text in files[path]()} == {"not-for-filing"}
     (mandate,) = json.loads(files["mandates.json"]())
     assert mandate["evidence"]["person"]["id"] == issued.member(0).person_id
     late, description = (files[path]() for path in sorted(files) if path.startswith("exhibits/"))

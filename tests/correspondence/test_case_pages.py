@@ -16,6 +16,7 @@ from portal.letters import service as letters
 from portal.letters import supplements
 from portal.members.models import Association
 from tests.support.app import client_of
+from tests.support.correspondence.rows import record_shared_response
 from tests.support.disclosure import Campaign
 from tests.support.scenario import AT
 
@@ -93,7 +94,7 @@ def test_next_steps_says_that_the_letter_has_not_been_sent(app_and_letter):
 
 def record_response(issued, summary, assessment):
     assessed = {demand.number: assessment for demand in issued.run(service.list_issue_demands)}
-    issued.run(service.record_response, received_at=AT, from_text="Legal", summary=summary, assessed=assessed)
+    issued.run(record_shared_response, received_at=AT, from_text="Legal", summary=summary, assessed=assessed)
 
 
 def test_member_reads_the_latest_response_before_the_deliveries(app_and_letter):

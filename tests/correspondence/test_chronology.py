@@ -19,7 +19,12 @@ from portal.correspondence.inquiries import raise_inquiry
 from portal.correspondence.models import DeliveryChannel
 from tests.support.app import client_with_new_seat
 from tests.support.client import submit
-from tests.support.correspondence.rows import AT, PROJECTION, create_correspondence_fixture
+from tests.support.correspondence.rows import (
+    AT,
+    PROJECTION,
+    create_correspondence_fixture,
+    record_shared_response,
+)
 from tests.support.rows import insert
 
 DAY = timedelta(days=1)
@@ -87,7 +92,7 @@ class Case:
     def reply(self, issue_id, *outcomes, at=NOW):
         assessed = dict(enumerate(map(Assessment, outcomes), 1))
         return db.run(
-            service.record_response,
+            record_shared_response,
             self.staff,
             issue_id=issue_id,
             received_at=at,

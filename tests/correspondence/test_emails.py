@@ -16,6 +16,7 @@ from portal.correspondence.entries import void_entry
 from portal.correspondence.escalation import mandates
 from portal.correspondence.inquiries import answer_inquiry, raise_inquiry
 from portal.correspondence.models import MemberAccess
+from portal.correspondence.response_sharing import share_response, unshare_response
 from portal.correspondence.visibility import set_member_access
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.service import load_revision
@@ -24,6 +25,7 @@ from portal.letters import service as letters
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
+from tests.support.correspondence.rows import record_shared_response
 from tests.support.installations import open_test_installation
 from tests.support.letters.issued import IssuedLetterFixture
 from tests.support.scenario import AT
@@ -69,7 +71,7 @@ def run_in_case(issued, use_case, actor=None, **arguments):
 def record_reply(issued, summary="Confidential words."):
     assessed = {demand.number: Assessment.refused for demand in issued.run(service.list_issue_demands)}
     return issued.run(
-        service.record_response, received_at=AT, from_text="Counsel", summary=summary, assessed=assessed
+        record_shared_response, received_at=AT, from_text="Counsel", summary=summary, assessed=assessed
     )
 
 
@@ -80,15 +82,12 @@ def get_overdue_time(issued):
 
 
 @pytest.mark.variation
-def test_reply_is_announced_once_to_every_signatory_even_if_its_text_is_withheld(issued):
-    record_reply(issued)
-    ordinary = sorted(take_emails(issued, "response"))
-    assert sorted(company for _to, company, _text in ordinary) == SIGNATORIES
-    record_reply(issued, "About Company 1, Inc.")
-    assert sorted(take_emails(issued, "response")) == ordinary  # Nothing shows who is named.
-    for member_access in (MemberAccess.standing, MemberAccess.summaries):
-        run_in_case(issued, set_member_access, member_access=member_access)
-    assert list_notified(issued) == []
+def test_reply_is_announced_once_to_every_signatory_and_only_while_it_is_shared(issued):
+    reply = {"response_id": record_reply(issued).id}
+    assert list_notified(issued) == SIGNATORIES
+    for use_case in (unshare_response, share_response):
+        db.run(use_case, issued.scenario.staff, **reply)
+    db.run(unshare_response, issued.scenario.staff, response_id=record_reply(issued).id)
     run_in_case(issued, void_entry, entry_id=record_reply(issued).id, reason="A mistake.")
     assert list_notified(issued) == []
 
@@ -113,14 +112,14 @@ def test_emails_name_the_letter_and_recipient_that_they_concern(issued):
     assert [company for _to, company, text in emails if MINISTRY in text] == ["Company 3, Inc."]
 
 
-def test_replies_that_are_shared_later_are_announced_together_and_once(issued):
+def test_no_email_for_recording_a_reply_or_for_changing_what_members_see(issued):
+    issued.run(service.record_response, received_at=AT, from_text="Counsel", summary="Offer.", assessed={})
+    assert list_notified(issued) == []
     run_in_case(issued, set_member_access, member_access=MemberAccess.standing)
     record_reply(issued)
-    record_reply(issued)
     assert list_notified(issued) == []
-    for member_access, expected in (("summaries", SIGNATORIES), ("standing", []), ("summaries", [])):
-        run_in_case(issued, set_member_access, member_access=MemberAccess(member_access))
-        assert list_notified(issued) == expected
+    run_in_case(issued, set_member_access, member_access=MemberAccess.summaries)
+    assert list_notified(issued) == []
 
 
 @pytest.mark.variation

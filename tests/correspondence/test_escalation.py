@@ -21,7 +21,7 @@ from portal.correspondence.escalation import service as escalation
 from portal.correspondence.escalation.suggestions import suggest_escalation_steps
 from tests.support.app import client_of
 from tests.support.client import submit
-from tests.support.correspondence.rows import unpacked
+from tests.support.correspondence.rows import record_shared_response, unpacked
 from tests.support.scenario import AT
 
 TODAY = AT.date()
@@ -59,7 +59,7 @@ def record_response(issued, **more):
     demands = issued.run(service.list_issue_demands)
     assessed = {item.number: Assessment.refused for item in demands} | {1: Assessment.met}
     issued.run(
-        service.record_response, received_at=AT, from_text="Legal", summary="No.", assessed=assessed, **more
+        record_shared_response, received_at=AT, from_text="Legal", summary="No.", assessed=assessed, **more
     )
     return demands
 

@@ -8,6 +8,8 @@ import pytest
 from reportlab.pdfgen.canvas import Canvas
 
 from portal import db
+from portal.campaigns.secrets import MEMBERS, PUBLIC, RECIPIENT, Reader
+from portal.campaigns.sharing import UNREAD, SharedFile, require_shareable
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.correspondence import entries, file_sharing, service
@@ -33,14 +35,14 @@ class Replies:
         self.staff, self.member = client_of(app, issued.scenario.staff), client_of(app, issued.member(0))
         self.case = f"/campaigns/{issued.scenario.campaign_id}/correspondence"
 
-    def record(self, data=None, *, name="reply.txt", query="", **fields):
+    def record(self, data=None, *, name="reply.txt", query="", **choices):
+        """Record a response, and share it with the *choices*."""
         page = self.staff.get(f"/issues/{self.issued.letter.id}/responses/new{query}")
-        fields |= {f"demand_{one.number}": "refused" for one in self.issued.run(service.list_issue_demands)}
-        fields |= {"file": (io.BytesIO(data), name)} if data else {}
+        fields = {"file": (io.BytesIO(data), name)} if data else {}
         at = f"{AT + timedelta(days=1):%Y-%m-%dT%H:%M}"
-        return click(
-            self.staff, page, "Record response", received_at=at, from_text="X", summary="No.", **fields
-        )
+        click(self.staff, page, "Record response", received_at=at, from_text="X", summary="No.", **fields)
+        page = self.staff.get(f"/responses/{self.list_ids()[-1]}/share")
+        return click(self.staff, page, "Share with signatories", **choices)
 
     def list_ids(self):
         return [
@@ -63,47 +65,57 @@ def test_sharing_one_file_changes_no_other(replies):
     replies.record(b"later")
     assert replies.download() == [None, b"chosen", None]
     assert "Stop sharing" not in replies.member.get(replies.case).text
-    click(replies.staff, replies.staff.get(replies.case), "Stop sharing")
+    click(replies.staff, replies.staff.get(replies.case), "Stop sharing this file")
     assert replies.download() == [None, None, None]
 
 
-def test_edited_response_keeps_the_choice_only_for_the_same_file(replies):
+def test_edited_response_keeps_its_file_but_not_the_choice(replies):
     replies.record(b"first", is_file_shared="y")
     replies.record(query=f"?replaces={replies.list_ids()[0]}")
-    assert replies.download() == [b"first"]
-    replies.record(b"second", query=f"?replaces={replies.list_ids()[0]}")
     assert replies.download() == [None]
+    click(replies.staff, replies.staff.get(replies.case), "Share this file with members")
+    assert replies.download() == [b"first"]
 
 
-@pytest.mark.variation
-def test_edited_response_names_the_file_that_it_keeps(replies):
-    replies.record(b"first")
-    page = replies.staff.get(
-        f"/issues/{replies.issued.letter.id}/responses/new?replaces={replies.list_ids()[0]}"
-    )
-    assert page.text.count("Share this file with members") == 1
-    assert "” with members</label>" in page.text
-
-
-def test_file_with_a_withheld_name_is_shared_only_if_staff_keep_it(replies):
-    question = replies.record(SECRET, is_file_shared="y")
-    assert "that Company 1, Inc. has withheld" in question.text
-    assert replies.download() == []
-    replies.record(SECRET)
-    question = click(replies.staff, replies.staff.get(replies.case), "Share this file with members")
+@pytest.mark.parametrize(
+    ("data", "name", "warning"),
+    [
+        (SECRET, "reply.txt", "that Company 1, Inc. has withheld"),
+        (b"PK\x03\x04\xff", "reply.docx", "“reply.docx” cannot be searched"),
+    ],
+    ids=["withheld name", "unsearchable"],
+)
+def test_doubtful_file_is_shared_only_if_staff_keep_it(replies, data, name, warning):
+    question = replies.record(data, name=name, is_file_shared="y")
+    assert warning in question.text
+    assert "No." not in replies.member.get(replies.case).text
     assert replies.download() == [None]
     click(replies.staff, question, "Keep and continue")
-    assert replies.download() == [SECRET]
+    assert replies.download() == [data]
 
 
 @pytest.mark.variation
-def test_question_about_a_file_leads_back_to_the_filled_form(replies):
+def test_question_about_a_file_leads_back_to_the_form(replies):
     form = click(replies.staff, replies.record(SECRET, is_file_shared="y"), "Change the files")
-    assert replies.download() == []
     assert "cannot be named to other companies" in form.text
-    click(replies.staff, form, "Record response", is_file_shared="")
+    click(replies.staff, form, "Share with signatories", is_file_shared="")
+    assert "No." in replies.member.get(replies.case).text
     assert replies.download() == [None]
-    assert replies.staff.get(f"/responses/{replies.list_ids()[0]}/file").data == SECRET
+
+
+@pytest.mark.parametrize("text", [None, " ", f"Page one.\n{UNREAD}"])
+def test_unsearchable_file_is_questioned_only_for_a_reader_from_whom_the_case_has_a_secret(issued, text):
+    scenario = issued.scenario
+
+    def share(reader):
+        files = [SharedFile("file", "scan.pdf", text)]
+        db.run(require_shareable, scenario.staff, scenario.campaign_id, reader, {}, files)
+
+    for reader in (MEMBERS, PUBLIC, Reader.member(scenario.member_ids[0])):
+        with pytest.raises(ValidationError, check=lambda error: error.problems[0].where == "file"):
+            share(reader)
+    for reader in (RECIPIENT, Reader.member(scenario.member_ids[1])):
+        share(reader)
 
 
 def test_file_name_is_searched_only_when_the_file_is_shared(replies):
@@ -163,20 +175,47 @@ def test_program_shares_each_file_by_its_own_choice(app_and_letter, replies):
     assert replies.download() == [b"chosen", None]
     assert share(chosen, False).json["is_file_shared"] is False
     assert replies.download() == [None, None]
+    assert (chosen["is_shared"], secret["is_shared"]) == (True, False)
+    assert record(b"\xff", is_file_shared=True).status_code == 422
+    assert record(b"chosen", is_file_shared=True, is_shared=False).status_code == 422
+    assert record(b"", summary=SECRET.decode(), file=None, is_shared=True).status_code == 422
+    assert share(chosen, True).json["is_file_shared"] is True
+    for reply, is_shared in ((chosen, False), (chosen, True), (secret, True)):
+        answer = api.post(f"/api/v1/responses/{reply['id']}/sharing", json={"is_shared": is_shared}).json
+        assert (answer["is_shared"], answer["is_file_shared"]) == (is_shared, False)
 
 
-@pytest.mark.integration
-def test_upload_survives_the_question(replies):
-    click(replies.staff, replies.record(SECRET, is_file_shared="y"), "Keep and continue")
-    assert replies.download() == [SECRET]
+def is_searchable(name, data):
+    return SharedFile("", name, file_sharing.extract_text(name, data)).is_searchable
 
 
-def test_text_is_extracted_from_a_pdf_but_not_from_an_unreadable_file():
-    canvas = Canvas(pdf := io.BytesIO())
-    canvas.drawString(72, 720, SECRET.decode())
-    canvas.save()
-    assert SECRET.decode() in file_sharing.extract_text(pdf.getvalue())
-    assert [file_sharing.extract_text(data) for data in (b"%PDF-1.7 broken", b"\xff\xd8\xff")] == ["", ""]
+def test_pdf_is_searchable_only_if_every_page_has_text():
+    def draw(*pages):
+        canvas = Canvas(pdf := io.BytesIO())
+        for text in pages:
+            canvas.drawString(72, 720, text)
+            canvas.showPage()
+        canvas.save()
+        return pdf.getvalue()
+
+    assert is_searchable("reply.pdf", draw("Words."))
+    text = file_sharing.extract_text("reply.pdf", draw(SECRET.decode(), ""))
+    assert text.splitlines() == [SECRET.decode(), UNREAD]
+    assert not is_searchable("reply.pdf", b"%PDF-1.7 broken")
+
+
+@pytest.mark.parametrize(
+    ("name", "data"),
+    [
+        ("reply.eml", b"Subject: =?utf-8?B?QmlyY2g=?="),
+        ("reply.html", b"&#66;irch"),
+        ("reply.txt", b"Content-Transfer-Encoding: base64\n\nQmlyY2g="),
+        *(("reply.txt", "白樺".encode(encoding)) for encoding in ("shift_jis", "iso2022_jp")),
+        ("reply.txt", "Birch".encode("utf-16-le")),
+    ],
+)
+def test_encoded_text_is_not_searchable(name, data):
+    assert not is_searchable(name, data)
 
 
 def test_proof_of_arrival_is_not_shared_with_the_proof_of_dispatch(correspondence_rows):

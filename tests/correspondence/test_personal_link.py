@@ -29,7 +29,7 @@ from portal.web.forms import StepUpForm
 from tests.support.actors import anonymous_actor
 from tests.support.app import client_of
 from tests.support.client import submit
-from tests.support.correspondence.rows import share_file
+from tests.support.correspondence.rows import record_shared_response, share_file
 from tests.support.factories import configure
 from tests.support.letters.issued import is_accessible, issue_open_vote
 from tests.support.queued_mail import read_emails
@@ -65,7 +65,7 @@ class Dispute:
         self.delivery = issued.run(service.record_delivery, sent=sent)
         demands = issued.run(service.list_issue_demands)
         self.response = issued.run(
-            service.record_response,
+            record_shared_response,
             received_at=scenario.staff.at,
             from_text="Their counsel",
             summary=REPLY,

@@ -20,6 +20,7 @@ from portal.correspondence.models import DeliveryChannel
 from tests.support.app import client_of
 from tests.support.campaigns import change_recipient
 from tests.support.client import Page, submit
+from tests.support.correspondence.rows import record_shared_response
 from tests.support.scenario import AT
 
 MINISTRY = "Ministry of Economy, Trade and Industry"
@@ -134,7 +135,7 @@ def record_reply(issued, issue):
     demands = issued.run(service.list_issue_demands, issue_id=issue.id)
     assessed = {demand.number: Assessment.refused for demand in demands}
     reply = {"received_at": AT, "from_text": "Counsel", "summary": "No.", "assessed": assessed}
-    return issued.run(service.record_response, issue_id=issue.id, **reply)
+    return issued.run(record_shared_response, issue_id=issue.id, **reply)
 
 
 def list_read_replies(issued, member, replies):

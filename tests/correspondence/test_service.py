@@ -18,7 +18,12 @@ from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import Attachment
 from portal.correspondence.inquiries import answer_inquiry, forward_inquiry, get_inquiry
 from portal.correspondence.models import DeliveryChannel, DeliveryState, InquiryState
-from tests.support.correspondence.rows import AT, CorrespondenceFixture, create_correspondence_fixture
+from tests.support.correspondence.rows import (
+    AT,
+    CorrespondenceFixture,
+    create_correspondence_fixture,
+    record_shared_response,
+)
 
 A = Assessment
 PROOF = Attachment("受領書.pdf", digest_bytes(b"proof"))
@@ -50,7 +55,7 @@ def respond(scenario: CorrespondenceFixture, actor: Actor | None = None, **kw):
         "summary": "In part.",
         "assessed": {1: A.partly, 2: A.refused},
     }
-    return db.run(service.record_response, actor or scenario.staff, **(arguments | kw))
+    return db.run(record_shared_response, actor or scenario.staff, **(arguments | kw))
 
 
 def overview(scenario: CorrespondenceFixture, actor: Actor, today: date = date(2026, 12, 1)):
@@ -192,7 +197,7 @@ def test_counsel_officer_auditor_and_signatory_cannot_prepare_a_delivery(
 def test_response_updates_demand_status_and_is_logged(database) -> None:
     scenario = create_correspondence_fixture()
     late = date(2026, 12, 19)
-    before = overview(scenario, scenario.one, late).issues[0].demands
+    before = overview(scenario, scenario.staff, late).issues[0].demands
     assert [item.overdue for item in before] == [True, False]
     respond(scenario, file=PROOF)
     after = overview(scenario, scenario.one, late).issues[0]
@@ -201,20 +206,18 @@ def test_response_updates_demand_status_and_is_logged(database) -> None:
         (A.refused, False),
     ]
     assert overview(scenario, scenario.staff, late).issues[0].responses[0].file == PROOF
-    (entry,) = read_log()
-    assert entry == (
+    recorded, shared = read_log()
+    assert shared == ("correspondence:response:shared", {"campaign": scenario.campaign_id})
+    assert recorded == (
         "correspondence:response:recorded",
         {"issue": scenario.issue_id, "assessed": {"1": "partly", "2": "refused"}, "file": PROOF.digest},
     )
 
 
 @pytest.mark.variation
-@pytest.mark.parametrize("assessed", [{}, {1: A.met}, {1: A.met, 2: A.met, 3: A.met}])
-def test_response_must_assess_exactly_the_letters_demands(
-    correspondence_rows: CorrespondenceFixture, assessed
-) -> None:
+def test_response_cannot_assess_an_unknown_demand(correspondence_rows: CorrespondenceFixture) -> None:
     with pytest.raises(ValidationError):
-        respond(correspondence_rows, assessed=assessed)
+        respond(correspondence_rows, assessed={3: A.met})
     assert read_log() == []
 
 

@@ -22,7 +22,7 @@ from portal.core.digest import digest_bytes
 from portal.core.errors import NotFound, ValidationError
 from portal.correspondence import service, text_review
 from portal.correspondence.demand_status import Assessment
-from portal.correspondence.dto import Attachment
+from portal.correspondence.dto import Attachment, ManualDelivery
 from portal.correspondence.inquiries import answer_inquiry, get_inquiry, raise_inquiry
 from portal.correspondence.models import DeliveryChannel
 from portal.document.edits import ChangeKind, TextChange
@@ -44,7 +44,7 @@ from portal.signoffs.rounds.extension import extend_round
 from portal.signoffs.voiding.service import void_approval
 from tests.support.app import client_of, create_test_app
 from tests.support.client import read_form, submit
-from tests.support.correspondence.rows import share_file
+from tests.support.correspondence.rows import record_shared_response, share_file
 from tests.support.disclosure import Campaign
 from tests.support.letters.issued import IssuedLetterFixture
 from tests.support.queued_mail import list_mail
@@ -57,7 +57,7 @@ FILE = Attachment("reply.pdf", digest_bytes(b"reply"))
 def record_reply(issued, summary):
     assessed = {demand.number: Assessment.refused for demand in issued.run(service.list_issue_demands)}
     return issued.run(
-        service.record_response,
+        record_shared_response,
         received_at=AT,
         from_text="Counsel",
         summary=summary,
@@ -112,7 +112,7 @@ def test_reply_keeps_its_upload_while_staff_edit_and_share_it(app_and_letter):
     app, issued = app_and_letter
     staff, member = client_of(app, issued.scenario.staff), client_of(app, issued.member(0))
     chronology = f"/campaigns/{issued.scenario.campaign_id}/correspondence"
-    question = click(
+    page = click(
         staff,
         staff.get(f"/issues/{issued.letter.id}/responses/new"),
         "Record response",
@@ -120,29 +120,19 @@ def test_reply_keeps_its_upload_while_staff_edit_and_share_it(app_and_letter):
         from_text="Counsel",
         summary="They know Company 1, Inc.",
         file=(io.BytesIO(b"reply"), "reply.pdf"),
-        **{f"demand_{demand.number}": "refused" for demand in issued.run(service.list_issue_demands)},
     )
+    (share,) = lxml.html.fromstring(page.text).xpath("//a[.='Share with signatories']/@href")
+    question = staff.get(share)
+    assert "that Company 1, Inc. has withheld" in question.text
     (edit,) = lxml.html.fromstring(question.text).xpath("//a[.='Edit']/@href")
     question = click(staff, staff.get(edit), "Record response", summary="They praise Company 1, Inc.")
-    (item,) = list_texts(issued)
-    assert staff.get(f"/responses/{item.text.key}/file").data == b"reply"
-    assert click(staff, question, "Keep and share", keep_passages="").status_code == 422
+    assert staff.get(question.request.path.replace("/share", "/file")).data == b"reply"
+    assert submit(staff, question.request.path, on=question.request.path).status_code == 422
     assert "Company 1" not in member.get(chronology).text
     assert "They praise" not in client_of(app, issued.member(1)).get(chronology).text
     click(staff, question, "Keep and share")
     assert [part in member.get(chronology).text for part in ("They know", "They praise")] == [False, True]
-
-
-@pytest.mark.variation
-def test_staff_see_who_can_read_a_reply_from_a_program_and_can_hide_it(app_and_letter):
-    app, issued = app_and_letter
-    reply, staff = record_reply(issued, "About COMPANY 1."), client_of(app, issued.scenario.staff)
-    case = {"campaign_id": issued.scenario.campaign_id}
-    page = staff.get(app.url_map.bind("").build("correspondence.texts", case))
-    assert "except Company 1, Inc." in page.text
-    assert "“COMPANY 1” may refer" in page.text
-    assert "Not shared" in click(staff, page, "Hide").text
-    assert read_reply(issued, 1, reply) == ("", None)
+    assert list_texts(issued) == []
 
 
 @pytest.mark.variation
@@ -155,16 +145,16 @@ def test_program_can_keep_a_passage_of_the_press_statement(issued):
     assert db.fetch(drop_withheld_lines, issued.letter.id, statement) == statement
 
 
-def test_reply_is_hidden_only_for_a_secret_and_a_later_removal_is_reported(issued):
-    confidential, public, silent = (record_reply(issued, f"About Company {n}, Inc.") for n in (1, 2, 3))
+def test_reply_is_refused_only_for_a_secret_and_a_later_removal_is_reported(issued):
+    with pytest.raises(ValidationError, check=names_company):
+        record_reply(issued, "About Company 1, Inc.")
+    public, silent = (record_reply(issued, f"About Company {n}, Inc.") for n in (2, 3))
     assert read_reply(issued, 0, public) == (public.summary, None)
     scenario = issued.scenario
-    for reply in (confidential, public, silent):
+    for reply in (public, silent):
         share_file(scenario.staff, reply.id, FILE)
     assert read_reply(issued, 0, public) == (public.summary, FILE)
-    assert read_reply(issued, 0, confidential) == ("", None)
     assert read_reply(issued, 0, silent) == (silent.summary, FILE)
-    assert read_reply(issued, 1, confidential) == (confidential.summary, FILE)
     issued.run(supplements.withdraw_name, issued.member(2))
     assert read_reply(issued, 0, public) == (public.summary, FILE)
     jobs = sa.select(Job.payload).filter_by(kind=MENTIONS_JOB)
@@ -197,8 +187,10 @@ def test_pages_warn_staff_and_show_members_no_withheld_name(app_and_letter):
     app, issued = app_and_letter
     scenario, text = issued.scenario, "About Company 1, Inc."
     case = {"campaign_id": scenario.campaign_id}
-    record_reply(issued, text)
-    issued.run(service.prepare_delivery, channel=DeliveryChannel.post, to_text=text)
+    issued.run(service.record_response, received_at=AT, from_text="Counsel", summary=text, assessed={})
+    issued.run(
+        service.record_delivery, sent=ManualDelivery(channel=DeliveryChannel.post, to_text=text, at=AT)
+    )
     exhibit = db.run(
         evidence.add_exhibit,
         scenario.staff,
@@ -220,7 +212,6 @@ def test_pages_warn_staff_and_show_members_no_withheld_name(app_and_letter):
     assert member.get(f"/exhibits/{exhibit.id}/file").status_code == 404
 
     upload = app.url_map.bind("").build("correspondence.respond", {"issue_id": issued.letter.id})
-    assert "Read a scan or any other file yourself" in staff.get(upload).text
     assert "Abbreviations and indirect descriptions are not detected" in staff.get(upload).text
     delivery = f"/issues/{issued.letter.id}/deliveries/new"
     assert "Only staff can download this file" in staff.get(delivery).text

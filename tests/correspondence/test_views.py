@@ -65,24 +65,6 @@ def test_member_sees_confirmed_delivery_and_proof_but_not_staff_details(
     assert signer.get(delivery).status_code == 403
 
 
-def test_response_form_needs_every_assessment_and_member_sees_them(
-    app: Flask, correspondence_rows: CorrespondenceFixture
-) -> None:
-    staff, signer = (
-        client_with_new_seat(app, correspondence_rows.staff),
-        client_with_new_seat(app, correspondence_rows.one),
-    )
-    url = f"/campaigns/{correspondence_rows.campaign_id}/correspondence"
-
-    form_path = f"/issues/{correspondence_rows.issue_id}/responses/new"
-    fields = {"received_at": "2026-12-03T10:00", "from_text": "Prompt Pictures", "summary": "In part."}
-    assert submit(staff, form_path, **fields, demand_1="partly").status_code == 422
-    assert submit(staff, form_path, **fields, demand_1="partly", demand_2="refused").status_code == 303
-    text = page_text(signer.get(url))
-    assert "Partly met" in text
-    assert "Rejected by recipient" in text
-
-
 def _prepare_delivery(
     scenario: CorrespondenceFixture, channel: DeliveryChannel, to_text: str, note: str = ""
 ) -> str:

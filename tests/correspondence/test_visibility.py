@@ -14,7 +14,7 @@ from portal.correspondence.dto import Attachment
 from portal.correspondence.inquiries import answer_inquiry, get_inquiry_exhibits, raise_inquiry
 from portal.correspondence.models import DeliveryChannel, MemberAccess
 from portal.correspondence.visibility import set_member_access
-from tests.support.correspondence.rows import AT, share_file
+from tests.support.correspondence.rows import AT, record_shared_response, share_file
 
 FILE = Attachment("file.pdf", digest_bytes(b"file"))
 
@@ -51,7 +51,7 @@ def test_member_access_setting_controls_visible_deliveries_and_responses(
 ):
     delivery = dispatch(correspondence_rows, slip=FILE)
     response = db.run(
-        service.record_response,
+        record_shared_response,
         correspondence_rows.staff,
         issue_id=correspondence_rows.issue_id,
         received_at=AT,

@@ -173,6 +173,7 @@ class ModelCase:
             file=(io.BytesIO(summary.encode()), "回答書.txt"),
             **{f"demand_{number}": outcome for number, outcome in enumerate(outcomes, start=1)},
         )
+        self.staff.open(self.staff.page.find_links(r"/responses/\w+/share$")[-1]).submit("/share")
 
     def open_next_steps(self) -> JapaneseBrowser:
         return self.staff.open(f"{self.campaign}/next")

@@ -324,11 +324,6 @@ def _check_litigation_file(files: dict[str, bytes]) -> None:
         ("2026-11-16", "New stage: Joint letter", "「連名書簡」の段階に移行"),
         ("2026-11-19", f"{FIRST} delivered", f"{FIRST}が到達"),
         ("2026-11-20", f"{FIRST} published", f"{FIRST}を公開"),
-        (
-            "2026-12-01",
-            f"[Voided: 案件の取り違え] Response to {FIRST} received",
-            f"【無効：案件の取り違え】{FIRST}への回答を受領",
-        ),
         ("2026-12-03", f"Response to {FIRST} received", f"{FIRST}への回答を受領"),
         ("2026-12-07", "Enquiry submitted", "照会を受領"),
         ("2026-12-07", "Enquiry forwarded", "照会を転送"),
@@ -354,9 +349,10 @@ def _check_litigation_file(files: dict[str, bytes]) -> None:
             assert set(re.findall(r"\S*(?:correspondence|answers)/\S+", text)) <= set(files)
         text = normalize_text(files[f"chronology.{language}.txt"].decode())
         _assert_account(text, TODAY[language] + OUTCOMES[language])
-    assert [name for name, data in files.items() if "非公式に申し入れた".encode() in data] == [
-        f"not-for-filing/notes.{language}.txt" for language in ("en", "ja")
-    ]
+    for private in ("非公式に申し入れた", "案件の取り違え"):
+        assert [name for name, data in files.items() if private.encode() in data] == [
+            f"not-for-filing/notes.{language}.txt" for language in ("en", "ja")
+        ]
     assert _list_named(files["answers.ja.txt"].decode()) == list(COMPANIES)
     assert {REPLY.encode(), b"Received"} <= set(files.values())
     descriptions = [name for name in files if name.endswith(".description.txt")]

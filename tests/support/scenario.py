@@ -149,9 +149,9 @@ class SignoffScenario:
             ),
         )
 
-    def withdraw(self, member, *, key=None, at=None):
+    def withdraw(self, member, *, key=None, at=None, **more):
         actor = self.at(self.signatories[self.member_ids[member]], at)
-        return db.run(withdraw_signoff, actor, round_id=self.round.id, key=key or new_id())
+        return db.run(withdraw_signoff, actor, round_id=self.round.id, key=key or new_id(), **more)
 
     def support(self, *organisations, **details):
         """Accept a sign-on answer from each organisation, and return the results."""

@@ -27,7 +27,7 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.correspondence import dto, entries, file_sharing, letter_email
+from portal.correspondence import dto, file_sharing, letter_email, response_sharing
 from portal.correspondence import service as correspondence
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import CorrespondenceView
@@ -39,6 +39,8 @@ from portal.members.setup.settings import get_time_zone
 api = OperationGroup("deliveries", msg("Deliveries"))
 READ, WRITE, SEND = Scope.deliveries_read, Scope.deliveries_write, Scope.deliveries_send
 _Addresses = list[Annotated[str, Field(max_length=320, examples=["legal@recipient.example"])]]
+_IsShared = Annotated[bool | None, Field(description="Let members read it, and email the signatories.")]
+_SHARES_FILE = "Let members download the file. True implies `is_shared`."
 
 
 class Preparing(RequestModel):
@@ -144,20 +146,22 @@ class Assessing(RequestModel):
 
 
 class Receiving(RequestModel):
-    """A response, with one assessment for each demand of the letter."""
+    """A response, with an assessment for any of the demands. Only staff see it unless it is shared."""
 
     received_at: Instant
     from_text: LongText
     summary: Annotated[str, Field(min_length=1, max_length=8_000)]
-    assessed: list[Assessing]
+    assessed: list[Assessing] = Field(default_factory=list)
     file: Upload | None = None
-    is_file_shared: Annotated[bool, Field(description="Let members download the file.")] = False
+    is_shared: _IsShared = None
+    is_file_shared: Annotated[bool, Field(description=_SHARES_FILE)] = False
 
 
 class FileSharing(RequestModel):
-    """Whether the members who can read a response may download its file."""
+    """Whether members may read a response, and download its file. An omitted field keeps its value."""
 
-    is_file_shared: bool
+    is_shared: _IsShared = None
+    is_file_shared: Annotated[bool | None, Field(description=_SHARES_FILE)] = None
 
 
 class Attachment(ResponseModel):
@@ -213,6 +217,7 @@ class LetterResponse(ResponseModel):
     summary: str
     file: Attachment | None
     assessed: dict[int, Assessment]
+    is_shared: Annotated[bool, Field(description="False if only staff can see it.")] = False
     is_file_shared: Annotated[bool, Field(description="True if members may download the file.")] = False
     void_reason: Annotated[str | None, Field(description="Set if staff voided it. Lists then omit it.")] = (
         None
@@ -385,7 +390,15 @@ def list_responses(
 
 def _read_upload(actor: Actor, body: Receiving) -> str | None:
     require_permission(actor, Permission.response_record)
-    return file_sharing.extract_text(body.file.read()) if body.file and body.is_file_shared else None
+    if body.file and body.is_file_shared:
+        return file_sharing.extract_text(body.file.safe_name, body.file.read())
+    return None
+
+
+def _asks_to_share(body: Receiving | FileSharing) -> bool:
+    if body.is_file_shared and body.is_shared is False:
+        raise ValidationError([FieldError("is_shared", msg("Share the response before its file."))])
+    return bool(body.is_shared or body.is_file_shared)
 
 
 @api.route(
@@ -404,45 +417,55 @@ def record_response(
     installation: Installation,
     prepared: str | None,
 ) -> LetterResponse:
-    """Record a response. Only the sharing of its file can be changed later.
+    """Record a response. Only its sharing can be changed later.
 
-    For each demand, the latest response that answers it counts.
+    For each demand, the latest response that answers it counts. If the response cannot be shared as
+    requested, nothing is recorded: see `POST /responses/{response_id}/sharing`.
     """
     assessed = {item.demand: item.assessment for item in body.assessed}
     if len(assessed) < len(body.assessed):
         raise ValidationError([FieldError("assessed", msg("Specify only one outcome for each demand."))])
-    values: dict[str, Any] = body.model_dump(exclude={"is_file_shared"}) | {
+    values: dict[str, Any] = body.model_dump(exclude={"is_shared", "is_file_shared"}) | {
         "assessed": assessed,
         "file": _store_attachment(body.file, installation),
     }
-    return LetterResponse.of(
-        entries.record_response(session, actor, issue_id=issue_id, shared_text=prepared, **values)
-    )
+    saved = correspondence.record_response(session, actor, issue_id=issue_id, **values)
+    if _asks_to_share(body):
+        response_sharing.share_response(session, actor, response_id=saved.id, file_text=prepared)
+    return LetterResponse.of(correspondence.get_response(session, actor, response_id=saved.id))
 
 
-def _read_stored_file(actor: Actor, body: FileSharing, response_id: Id, installation: Installation) -> str:
+def _read_stored_file(
+    actor: Actor, body: FileSharing, response_id: Id, installation: Installation
+) -> str | None:
     file = db.read(correspondence.get_response, actor, response_id=response_id).file
-    return (
-        file_sharing.extract_text(installation.files.get(file.digest)) if file and body.is_file_shared else ""
-    )
-
-
-@api.route(
-    "POST /responses/{response_id}/sharing", WRITE, msg("Share a response’s file"), prepare=_read_stored_file
-)
-def share_response_file(
-    session: Session, actor: Actor, response_id: Id, body: FileSharing, prepared: str
-) -> LetterResponse:
-    """Share the file with members, or stop sharing it. No other file is affected.
-
-    Returns 422 if its name, or the text of a PDF or UTF-8 file, has a withheld name or title.
-    Returns 404 if the response has no file.
-    """
-    if (file := correspondence.get_response(session, actor, response_id=response_id).file) is None:
+    if not body.is_file_shared:
+        return None
+    if file is None:
         raise NotFound
-    file_sharing.set_file_shared(
-        session, actor, entry_id=response_id, digest=file.digest, is_shared=body.is_file_shared, text=prepared
-    )
+    return file_sharing.extract_text(file.name, installation.files.get(file.digest))
+
+
+@api.route("POST /responses/{response_id}/sharing", WRITE, msg("Share a response"), prepare=_read_stored_file)
+def share_response_file(
+    session: Session, actor: Actor, response_id: Id, body: FileSharing, prepared: str | None
+) -> LetterResponse:
+    """Share a response or its file with members, or stop sharing it. Each signatory is emailed once.
+
+    Returns 422 if what is shared has a withheld name or title, or if the case has one and the file cannot
+    be searched. Only a PDF with text on every page and a UTF-8 `.txt`, `.md` or `.csv` file can be.
+    Returns 404 for `is_file_shared: true` if the response has no file.
+    """
+    require_permission(actor, Permission.response_record)
+    file = correspondence.get_response(session, actor, response_id=response_id).file
+    if file and body.is_file_shared is False:
+        file_sharing.set_file_shared(
+            session, actor, entry_id=response_id, digest=file.digest, is_shared=False, text=""
+        )
+    if _asks_to_share(body):
+        response_sharing.share_response(session, actor, response_id=response_id, file_text=prepared)
+    elif body.is_shared is False:
+        response_sharing.unshare_response(session, actor, response_id=response_id)
     return LetterResponse.of(correspondence.get_response(session, actor, response_id=response_id))
 
 

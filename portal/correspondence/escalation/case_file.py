@@ -133,7 +133,7 @@ def _collect_files(
             )
             history += tally.list_signoff_history(session, row.id)
         for signoff in history:
-            path = f"{folder}/association/answers/{signoff.id}.json"
+            path = f"{_choose_receipt_folder(signoff, folder)}/{signoff.id}.json"
             paths[path] = partial(archive.dump_json, receipts[signoff.id])
             receipt_paths = [path]
             # Unlike the round's receipts, this one says if the answer was voided.
@@ -141,7 +141,7 @@ def _collect_files(
                 session, actor, signoff_id=signoff.id, vkey=installation.log_key.vkey
             ):
                 title = _name_receipt(signoff, issue, chronology.zone, actor.language)
-                path = case_index.choose_path(f"{folder}/association/answers", title, ".pdf", paths)
+                path = case_index.choose_path(_choose_receipt_folder(signoff, folder), title, ".pdf", paths)
                 paths[path] = cache(partial(render_receipt_pdf, proof, actor.language))
                 receipt_paths.insert(0, path)
             answers.append(_describe_answer(session, actor, issue, signoff, receipt_paths))
@@ -164,11 +164,12 @@ def _collect_files(
         if event.kind == "issued" and event.issue
         else event
         for event in chronology.events
-        if event.kind != "note"
+        if event.kind != "note" and not event.void_reason
     ]
+    paths |= _collect_notes(chronology, answers, installation, actor.language, languages)
+    answers = [replace(event, files=()) if event.staff_note else event for event in answers]
     attachments = _name_attachments("correspondence", (*events, *answers), chronology.zone, actor.language)
     paths |= {path: partial(installation.files.get, digest) for digest, path in attachments.items()}
-    paths |= _collect_notes(chronology, installation, actor.language, languages)
     status = list(_iter_status(session, actor, chronology))
     for language in languages:
         lines = [
@@ -186,13 +187,21 @@ def _collect_files(
 
 
 def _collect_notes(
-    chronology: Chronology, installation: Installation, name_language: str, languages: Iterable[str]
+    chronology: Chronology,
+    answers: Iterable[CaseEvent],
+    installation: Installation,
+    name_language: str,
+    languages: Iterable[str],
 ) -> dict[str, bundle_tasks.Fetch]:
-    """Return staff's private notes, including those on other events, in a folder of their own."""
+    """Return staff's notes, members' reasons and the voided entries, in a folder of their own."""
     notes = [
-        event if event.kind == "note" else replace(event, details=(event.staff_note,), files=())
-        for event in chronology.events
-        if event.kind == "note" or event.staff_note
+        replace(
+            event,
+            details=(*event.details, event.staff_note),
+            files=event.files if event.kind in {"note", "answer"} or event.void_reason else (),
+        )
+        for event in sorted((*chronology.events, *answers), key=lambda event: event.at)
+        if event.kind == "note" or event.staff_note or event.void_reason
     ]
     files = _name_attachments(case_index.NOTES_FOLDER, notes, chronology.zone, name_language)
     paths: dict[str, bundle_tasks.Fetch] = {
@@ -202,6 +211,12 @@ def _collect_notes(
         lines = _format_events(case_index.NOTES_HEADING, notes, files, chronology.zone, language)
         paths[f"{case_index.NOTES_FOLDER}/notes.{language}.txt"] = "\n".join(lines).encode
     return paths
+
+
+def _choose_receipt_folder(signoff: SignoffView, letter_folder: str) -> str:
+    """Keep a receipt apart if it gives the member's reason, or staff's reason for voiding it."""
+    is_private = signoff.voided or signoff.act.get("reason")
+    return f"{case_index.NOTES_FOLDER}/answers" if is_private else f"{letter_folder}/association/answers"
 
 
 def _name_receipt(signoff: SignoffView, issue: IssueView, zone: ZoneInfo, language: str) -> str:
@@ -214,8 +229,6 @@ def _name_receipt(signoff: SignoffView, issue: IssueView, zone: ZoneInfo, langua
 def _format_cover_email(email: DeliveryView, zone: ZoneInfo, language: str) -> str:
     """Return one address's copy of a cover email as text, with the state of its delivery."""
     state = UNKNOWN_OUTCOME_LABEL if email.is_outcome_unknown else DELIVERY_LABELS[email.state]
-    if email.void_reason is not None:
-        state = msg("[Voided: %(reason)s] %(event)s", reason=email.void_reason, event=state)
     enclosures = "".join(f"Enclosure: {file.name}\n" for file in email.exhibit_files)
     return (
         f"Date: {email.prepared_at.astimezone(zone):%Y-%m-%d %H:%M %z}\n"
@@ -250,11 +263,12 @@ def _describe_answer(
         if signoff.round_id != issue.round_id
         else None,
         signoff.answered_by,
-        signoff.act.get("reason"),
         *receipt_paths,
         omission,
     )
-    return CaseEvent(signoff.answered_at, "answer", label, details, tuple(files))
+    return CaseEvent(
+        signoff.answered_at, "answer", label, details, tuple(files), staff_note=signoff.act.get("reason")
+    )
 
 
 def _iter_status(session: Session, actor: Actor, chronology: Chronology) -> Iterator[LazyMessage]:

@@ -17,7 +17,9 @@ from portal.members.registry.service import get_association, member_names
 from portal.works.formats.spreadsheet_export import write_safe_csv
 
 NOTES_FOLDER: Final = "not-for-filing"
-NOTES_HEADING: Final = msg("Staff’s private notes and their files. Do not file or disclose them.")
+NOTES_HEADING: Final = msg(
+    "Staff’s notes, members’ reasons and voided entries, with their files. Do not file or disclose them."
+)
 _MAX_NAME_LENGTH: Final = 60
 """In characters. At four bytes each, a name still fits the usual limit of 255 bytes."""
 _EDITION_LABELS: Final = {"addressee": msg("Recipient edition"), "public": msg("Public edition")}
@@ -70,7 +72,8 @@ _DUPLICATES: Final = (
     msg("Each letter’s folder is complete, so it repeats exhibits and keys that another letter also uses."),
     msg("A supplement has its own folder, and a copy in the supplements/ folder of its letter."),
     msg(
-        "association/answers/ has every answer, as a PDF receipt and as JSON for programs. "
+        "association/answers/ has each answer, as a PDF receipt and as JSON for programs, except those with "
+        "a reason, which are in not-for-filing/. "
         "association/receipts/ repeats the JSON of the answers that count."
     ),
     msg("A file that came with an enquiry can be both an attachment and an exhibit."),

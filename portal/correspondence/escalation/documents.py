@@ -16,7 +16,7 @@ from portal.core.letter.record import Projection
 from portal.core.letter.statements import is_statement
 from portal.correspondence.chronology import Chronology
 from portal.correspondence.citations import cite_recipients, cite_reference
-from portal.correspondence.demand_status import DemandStatus
+from portal.correspondence.demand_status import Assessment, DemandStatus
 from portal.correspondence.escalation.complaint import quote_complaint
 from portal.correspondence.escalation.narrative import format_day, iter_demand_history, iter_history
 from portal.document.blocks import Heading, build_sections
@@ -104,8 +104,23 @@ class EscalationCase:
         return [note] if self.from_template else []
 
 
+def omit_unshared_answers(case: EscalationCase) -> EscalationCase:
+    """Return the case without any response or outcome, if one of its responses is not shared.
+
+    The shared ones go too, because the unshared one may have overtaken them.
+    """
+    if not (case.chronology and case.chronology.view.unshared_responses):
+        return case
+    events = tuple(event for event in case.chronology.events if event.kind != "response")
+    demands = [replace(one, assessment=Assessment.unanswered, answered_at=None) for one in case.demands]
+    return replace(
+        case, demands=demands, chronology=replace(case.chronology, events=events, omits_answers=True)
+    )
+
+
 def build_public_statement(case: EscalationCase) -> Document:
     """Build a statement on how the addressee responded, which the association may choose to publish."""
+    case = omit_unshared_answers(case)
     position = msg(
         "We welcome technology that respects creators’ rights. We expect each of our demands to be met "
         "and remain open to dialogue."
@@ -125,6 +140,7 @@ def build_public_statement(case: EscalationCase) -> Document:
 
 def build_regulator_letter(case: EscalationCase) -> Document:
     """Build the association's own letter to a ministry or regulator, naming only public signatories."""
+    case = omit_unshared_answers(case)
     request = [
         msg(
             "We ask you to investigate the conduct described in the enclosed letter, seek an "
@@ -378,6 +394,12 @@ def _build_outcome_part(case: EscalationCase) -> DocumentPart:
         cited = replace(status, reference=status.reference or case.letter["reference"])
         wording, *history = iter_demand_history(cited, case.chronology, case.today, case.letter)
         paragraphs += [wording, join_sentences(history)]
+    if case.chronology and case.chronology.omits_answers:
+        note = msg(
+            "The demands are quoted as we put them to %(addressee)s and use the terms of our letter.",
+            **case.placeholders,
+        )
+        return msg("Demands"), [note, *paragraphs] if paragraphs else []
     note = msg(
         "The demands are quoted as we put them to %(addressee)s and use the terms of our letter. The "
         "outcomes are our own assessment.",

@@ -7,8 +7,14 @@ from itertools import dropwhile, takewhile
 
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.letter.annexes import AnnexLetters, assign_annex_letters
+from portal.correspondence.case_demands import compute_case_status
 from portal.correspondence.demand_status import Assessment, DemandStatus
-from portal.correspondence.escalation.documents import EscalationCase, build_paragraphs, join_sentences
+from portal.correspondence.escalation.documents import (
+    EscalationCase,
+    build_paragraphs,
+    join_sentences,
+    omit_unshared_answers,
+)
 from portal.correspondence.escalation.narrative import format_day, is_answer_missing
 from portal.document.blocks import LIST_KINDS, OPENING_ID, Entry, Heading, build_sections, list_entries
 from portal.document.document import MAX_SUBJECT, Block, BlockKind, Document, document_from_json
@@ -30,6 +36,7 @@ def build_follow_up_letter(
     reference identify the demand (`portal.correspondence.case_demands`). The template's
     citations of annexes take their letters from *annexes*, which defaults to a schedule of works.
     """
+    case = omit_unshared_answers(_drop_settled_demands(case))
     annexes = annexes or assign_annex_letters(has_exhibits=False, has_schedule=True)
     original = remove_own_references(document_from_json(case.letter))
     unmet = [status for status in case.demands if status.assessment is not Assessment.met]
@@ -68,6 +75,19 @@ def build_follow_up_letter(
         sections={language: build_sections(iter_entries(language)) for language in original.languages},
         pdf=None,
     )
+
+
+def _drop_settled_demands(case: EscalationCase) -> EscalationCase:
+    """Leave out what the shared responses met, if an unshared one keeps the letter from acknowledging it."""
+    if not (case.chronology and case.chronology.view.unshared_responses):
+        return case
+    shared = [one for letter in case.chronology.view.issues for one in letter.responses if one.is_shared]
+    demands = [
+        status
+        for status in case.demands
+        if compute_case_status(status.mentions, shared, None).assessment is not Assessment.met
+    ]
+    return replace(case, demands=demands)
 
 
 def _iter_reused_opening(case: EscalationCase, original: Document, language: str) -> Iterator[Block]:

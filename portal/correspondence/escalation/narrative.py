@@ -114,7 +114,11 @@ def _iter_repeats_and_outcome(
     for index, later in enumerate(repeats):
         if index == answered:
             yield from _iter_outcome(status, chronology, record)
-        elif (index > answered or not status.answered_at) and _has_lapsed(asked_in, due, later, chronology):
+        elif (
+            (index > answered or not status.answered_at)
+            and _has_lapsed(asked_in, due, later, chronology)
+            and not _may_have_answer(status, chronology)
+        ):
             yield (
                 msg("No further answer had been received by then.")
                 if status.answered_at
@@ -157,12 +161,23 @@ def _iter_outcome(
         yield ASSESSMENT_LABELS[status.assessment]
 
 
+def _may_have_answer(status: DemandStatus, chronology: Chronology | None) -> bool:
+    """Return True if the responses are omitted, or staff gave this demand no outcome in the latest one."""
+    if chronology is None:
+        return False
+    numbers = {mention.issue.id: mention.demand.number for mention in status.mentions}
+    letters = (letter for letter in chronology.view.issues if letter.issue.id in numbers)
+    responses = (response for letter in letters for response in letter.responses)
+    latest = max(responses, key=lambda response: (response.received_at, response.id), default=None)
+    return chronology.omits_answers or bool(latest and numbers[latest.issue_id] not in latest.assessed)
+
+
 def is_answer_missing(status: DemandStatus, chronology: Chronology | None) -> bool:
     """Return True if the answer is late, and the letter that asks for it is known to have been sent.
 
     A demand without a deadline has as long as the case's other demands.
     """
-    if chronology is None:
+    if chronology is None or _may_have_answer(status, chronology):
         return False
     has_time = any(other.days_left is not None and other.days_left >= 0 for other in chronology.view.demands)
     is_late = status.overdue or not (status.current_deadline or status.answered_at or has_time)

@@ -11,7 +11,7 @@ from portal import db
 from portal.campaigns.sharing import is_hidden
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
-from portal.correspondence.dto import Attachment, DeliveryView, ResponseView
+from portal.correspondence.dto import Attachment, DeliveryView
 from portal.correspondence.labels import DELIVERY_LABELS
 from portal.correspondence.models import DeliveryState, InquiryState
 from portal.letters.register.queries import get_issue_row
@@ -60,8 +60,8 @@ def store_upload(upload: FileStorage | None) -> Attachment | None:
     return Attachment(get_upload_name(upload) or "file", current_files().put(upload.stream.read()))
 
 
-def ask_if_hidden(entry: DeliveryView | ResponseView, otherwise: ResponseReturnValue) -> ResponseReturnValue:
-    """Redirect to the question if an entry that was just saved is hidden from members."""
+def ask_if_hidden(entry: DeliveryView, otherwise: ResponseReturnValue) -> ResponseReturnValue:
+    """Redirect to the question if a delivery that was just saved is hidden from members."""
     campaign_id = db.fetch(lambda session: get_issue_row(session, entry.issue_id).campaign_id)
     if db.fetch(is_hidden, campaign_id, entry.id):
         return redirect(url_for(".texts", campaign_id=campaign_id, entry=entry.id), 303)

@@ -8,9 +8,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
-from flask import render_template, request
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
-from flask_babel import gettext
 
 from portal import db
 from portal.campaigns.service import get_campaign
@@ -18,20 +17,28 @@ from portal.campaigns.views import is_hidden_from_members
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.correspondence import case_demands, chronology, entries, file_sharing, forms, service, text_review
+from portal.correspondence import (
+    case_demands,
+    chronology,
+    entries,
+    file_sharing,
+    forms,
+    response_sharing,
+    service,
+    text_review,
+)
 from portal.correspondence.dto import Attachment, ResponseView
 from portal.correspondence.escalation import mandates
 from portal.correspondence.models import MemberAccess
 from portal.correspondence.views.base import (
     STATE_LABELS,
     STATE_TONES,
-    ask_if_hidden,
     bp,
     form_time_to_utc,
     send_attachment,
     store_upload,
 )
-from portal.correspondence.visibility import get_member_access, may_pursue_case, set_member_access
+from portal.correspondence.visibility import may_pursue_case, set_member_access
 from portal.members.views.association import get_default_time_zone
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -103,35 +110,29 @@ def respond(issue_id: str) -> ResponseReturnValue:
     old = db.read(service.get_response, current_actor(), response_id=old_id) if old_id else None
     form = forms.build_response_form(demands, **(_to_form_data(old) if old else {}))
     old_file = replace(old.file, name=form.file_name.data or old.file.name) if old and old.file else None
-    if old_file:
-        form.is_old_file_shared.label.text = gettext("Share “%(name)s” with members", name=old_file.name)
     if form.validate_on_submit():
-        upload = store_upload(form.file.data)
-        file, choice = (upload, form.is_file_shared) if upload else (old_file, form.is_old_file_shared)
         with form.catch_errors(ValidationError, Conflict, inline=False):
             saved = db.run(
                 entries.record_response,
                 current_actor(),
                 replaces=old_id,
-                shared_text=_extract_text(file) if file and choice.data else None,
                 issue_id=issue_id,
                 received_at=form_time_to_utc(form.received_at.data),
                 from_text=form.from_text.data or "",
                 summary=form.summary.data or "",
                 assessed=form.get_assessments(),
-                file=file,
+                file=store_upload(form.file.data) or old_file,
             )
-            return ask_if_hidden(
-                saved, flash_and_redirect(msg("Response recorded."), ".index", campaign_id=issue.campaign_id)
-            )
+            message = msg("Response recorded. Only staff can see it.")
+            if old:  # Staff edit a response in order to share it, or because it was shared.
+                return flash_and_redirect(message, ".share_response", response_id=saved.id)
+            return flash_and_redirect(message, ".index", campaign_id=issue.campaign_id)
     page = render_template(
         "correspondence/respond.html",
         form=form,
         issue=issue,
         demands=demands,
         old_file=old_file,
-        may_share=current_actor().may(Permission.campaign_edit),
-        access=db.fetch(get_member_access, issue.campaign_id),
         problems=form.problems,
     )
     return page, form.status_code
@@ -143,13 +144,43 @@ def _to_form_data(old: ResponseView) -> dict[str, Any]:
         "from_text": old.from_text,
         "summary": old.summary,
         "file_name": old.file and old.file.name,
-        "is_old_file_shared": old.is_file_shared,
         **{f"demand_{number}": outcome for number, outcome in old.assessed.items()},
     }
 
 
 def _extract_text(file: Attachment) -> str:
-    return file_sharing.extract_text(current_files().get(file.digest))
+    return file_sharing.extract_text(file.name, current_files().get(file.digest))
+
+
+@route(bp, "/responses/<response_id>/share", Permission.response_record, methods=("GET", "POST"))
+def share_response(response_id: str) -> ResponseReturnValue:
+    """Show who would be emailed about a response and what they could read, and share it."""
+    actor, form = current_actor(), forms.ResponseSharingForm()
+    preview = db.read(response_sharing.preview_sharing, actor, response_id=response_id)
+    file, campaign_id = preview.response.file, preview.issue.campaign_id
+    if form.validate_on_submit():
+        with form.catch_errors(ValidationError, Conflict, inline=False):
+            text = _extract_text(file) if file and form.is_file_shared.data else None
+            db.run(response_sharing.share_response, actor, response_id=response_id, file_text=text)
+            return flash_and_redirect(msg("The response is now shared."), ".index", campaign_id=campaign_id)
+    elif preview.response.is_shared or preview.response.void_reason:
+        return redirect(url_for(".index", campaign_id=campaign_id), 303)
+    page = render_template(
+        "correspondence/share_response.html", form=form, preview=preview, assessments=forms.ASSESSMENT_LABELS
+    )
+    return page, form.status_code
+
+
+@route(bp, "/responses/<response_id>/unshare", Permission.response_record, methods=("POST",))
+def unshare_response(response_id: str) -> ResponseReturnValue:
+    """Make a response staff-only again."""
+    actor = current_actor()
+    issue_id = db.read(service.get_response, actor, response_id=response_id).issue_id
+    issue = db.read(service.get_correspondence_issue, actor, issue_id=issue_id)
+    db.run(response_sharing.unshare_response, actor, response_id=response_id)
+    return flash_and_redirect(
+        msg("Only staff can see this response."), ".index", campaign_id=issue.campaign_id
+    )
 
 
 @route(bp, "/campaigns/<campaign_id>/entries/<entry_id>/share", Permission.campaign_edit, methods=("POST",))

@@ -11,6 +11,7 @@ from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.correspondence import forms, service
+from portal.correspondence.dto import ResponseView
 from portal.correspondence.escalation import case_file as escalation_case_file
 from portal.correspondence.escalation import mandates
 from portal.correspondence.escalation import service as escalation
@@ -53,6 +54,7 @@ def steps(campaign_id: str) -> ResponseReturnValue:
         },
         why=suggest_escalation_steps(campaign.stage, demands),
         demands=demands,
+        unshared=view.unshared_responses,
         has_removed_names=bool(db.fetch(list_removed_ids, campaign_id)),
         gate=db.read(mandates.get_negotiation_clearance, actor, campaign_id=campaign_id),
         were_asked=list(db.fetch(mandates.list_awaited_members, campaign_id).values())
@@ -97,7 +99,12 @@ def prepared(issue_id: str, purpose: str) -> ResponseReturnValue:
         withheld=db.fetch(find_later_withholding, cited_ids),
         has_omissions=any(escalation.OMISSION.render(language) in texts for language in document.languages),
         warning=warning,
+        unshared=_list_unshared(issue.campaign_id) if purpose in {"regulator", "statement"} else [],
     )
+
+
+def _list_unshared(campaign_id: str) -> list[ResponseView]:
+    return db.read(service.get_correspondence, current_actor(), campaign_id=campaign_id).unshared_responses
 
 
 @route(bp, "/issues/<issue_id>/prepared/<purpose>", Permission.letter_publish, methods=("POST",))
@@ -135,7 +142,11 @@ def follow_up(issue_id: str) -> ResponseReturnValue:
     )
     if isinstance(result, FormRedisplay):
         page = render_template(
-            "correspondence/follow_up.html", issue=issue, form=form, problems=result.problems
+            "correspondence/follow_up.html",
+            issue=issue,
+            form=form,
+            problems=result.problems,
+            unshared=_list_unshared(issue.campaign_id),
         )
         return page, result.status
     earlier = document_from_json(issue.editions[0].projection)

@@ -45,7 +45,7 @@ def inquire(campaign_id: str) -> ResponseReturnValue:
                 url=form.url.data,
                 member_id=form.data.get("member"),
                 exhibits=exhibits,
-                file_texts={one.digest: extract_text(files.get(one.digest)) for one in searched},
+                file_texts={one.digest: extract_text(one.name, files.get(one.digest)) for one in searched},
             )
             return flash_and_redirect(
                 msg("Enquiry recorded.") if created.by_staff else msg("Enquiry sent to the association."),

@@ -346,6 +346,8 @@ BODIES: Mapping[str, BodySource] = {
     },
     "correspondence.publication": {"press_en": "News", "press_ja": "News"},
     "correspondence.share_file": {"do": "share", "digest": digest_bytes(b"answer")},
+    "correspondence.share_response": {},
+    "correspondence.unshare_response": {},
     "correspondence.sight": {"sight": "summaries"},
     "correspondence.supplements": {"kind": "correction", "text_en": "Read 2 for 3."},
     "correspondence.withdraw_name": {},

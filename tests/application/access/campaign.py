@@ -60,7 +60,7 @@ from tests.application.demo_after_issue import inquire, offer_clip
 from tests.support.actors import refresh_actor, system_now
 from tests.support.arguments import make_offline_entry, make_submitted
 from tests.support.audit.inventory import list_rows
-from tests.support.correspondence.rows import share_file
+from tests.support.correspondence.rows import record_shared_response, share_file
 from tests.support.drafting.discussion import store_read_confirmation
 from tests.support.drafting.working_copy import edit_text, load_working_copy
 from tests.support.factories import add_seated_user, add_user
@@ -431,7 +431,7 @@ def _add_correspondence(
             share_file(staff, delivery.id, receipt)
     demands = db.read(correspondence.list_issue_demands, staff, issue_id=issue_id)
     response = db.run(
-        correspondence.record_response,
+        record_shared_response,
         staff,
         issue_id=issue_id,
         received_at=staff.at,

@@ -13,7 +13,9 @@ from portal.core.actor import Actor
 from portal.core.digest import digest_bytes
 from portal.core.ids import new_id
 from portal.core.permissions import Role
+from portal.correspondence import service
 from portal.correspondence.file_sharing import set_file_shared
+from portal.correspondence.response_sharing import share_response
 from portal.letters.models import Issue
 from tests.support.actors import make_actor
 from tests.support.rows import insert, insert_actors, insert_campaign, update
@@ -126,4 +128,11 @@ def publish(
 
 
 def share_file(staff, entry_id, file):
-    db.run(set_file_shared, staff, entry_id=entry_id, digest=file.digest, is_shared=True, text="")
+    db.run(set_file_shared, staff, entry_id=entry_id, digest=file.digest, is_shared=True, text="Words.")
+
+
+def record_shared_response(session, actor, **values):
+    """Record a response, and share it without its file."""
+    response = service.record_response(session, actor, **values)
+    share_response(session, actor, response_id=response.id)
+    return service.get_response(session, actor, response_id=response.id)

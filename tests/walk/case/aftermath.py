@@ -115,18 +115,20 @@ def correspond(case: Case) -> Stage:
     outcomes = {"demand_1": "met", "demand_2": "refused", "demand_3": "refused"}
     if case.options.has("naming"):
         summary = f"They will talk only to {discreet}, about {get_work_title(discreet)}."
-        question = yield from case.manage(
+        tab = yield from case.manage(
             goals.RECORD_REPLY, reply, file="private.txt", summary=summary, **outcomes
         )
+        question = yield from case.press(tab, "^Share with signatories")
         yield from case.press(question, "^Do not share")
     tab = yield from case.manage(
         goals.RECORD_REPLY,
         reply,
         file="reply.txt",
-        is_file_shared="y",
         summary="They will talk.\nNo date is set.",
         **outcomes,
     )
+    link = tab.page.find_link("(//a[contains(@href, '/responses/')][contains(@href, '/share')])[last()]")
+    tab = yield from case.manage(goals.SHARE_REPLY, link, is_file_shared="y")
     notice = case.find_signer(discreet).inbox[-1]
     open_links(case, tab)
     enquiry = yield from case.answer(case.parts.newcomer, goals.ENQUIRE, exhibits="claim.txt")

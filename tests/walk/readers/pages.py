@@ -275,9 +275,6 @@ class Secretary(User):
         self.open(f"{issue}/responses/new")
         choices = self.page.tree.xpath("//main//input[@type='radio' or @type='checkbox']")
         values = {one.name: "refused" for one in choices if one.name.startswith("demand_")}
-        if is_shared:
-            box = next(one for one in choices if "file" in get_text(one.label))
-            values[box.name] = box.get("value")
         self.complete(
             "^Record response",
             received_at=f"{datetime.now(ZONE):%Y-%m-%dT%H:%M}",
@@ -286,7 +283,11 @@ class Secretary(User):
             file=(name, content),
             **values,
         )
-        return self.find(re.escape(name)).path
+        path = self.find(re.escape(name)).path
+        if is_shared:
+            self.open(path.replace("/file", "/share"))
+            self.complete("^Share with signatories", is_file_shared="y")
+        return path
 
 
 def _name(email: str) -> str:

@@ -232,7 +232,7 @@ class Story:
         content = make_pdf(f"The text of {name}")
         path = self.staff.record_reply(self.issues[letter], name, content, is_shared=is_shared)
         self.reply_files[name], self.model.replies[name] = (path, content), is_shared
-        self._expect_notices(self.model.list_reply_readers())
+        self._expect_notices(self.model.list_reply_readers() if is_shared else set())
         self._check_downloads()
 
     def _make_name(self, kind: str) -> str:
