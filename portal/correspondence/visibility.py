@@ -10,11 +10,9 @@ from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.declines import has_declined
 from portal.campaigns.participation import has_joined
-from portal.campaigns.recipients import is_same_or_respelled
 from portal.core.actor import Actor, get_code_request_id, require_permission
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
-from portal.correspondence.dto import has_same_recipient
 from portal.correspondence.models import Delivery, DeliveryState, MemberAccess, MemberAccessSetting
 from portal.correspondence.signatories import list_signatory_members, map_signatures
 from portal.letters.dto import IssueView
@@ -97,14 +95,11 @@ def limit_to_signed_recipients(
     supplement. The recipient of an unissued letter counts, because companies join the case to sign it.
     """
     sealed = [issue for issue in issues if issue.editions]
-    if actor.member_id is None or not sealed:
+    if actor.member_id is None or not any(issue.recipient_group for issue in sealed):
         return issues
-    case = campaigns.load_campaign(session, sealed[0].campaign_id)
-    if all(is_same_or_respelled(one.editions[0].projection["addressee"], case.addressee) for one in sealed):
-        return issues
-    signed_ids = map_signatures(session, case.id).get(actor.member_id, ())
-    signed = [issue for issue in sealed if issue.id in signed_ids]
-    return [issue for issue in sealed if any(has_same_recipient(issue, one) for one in signed)]
+    signed_ids = map_signatures(session, sealed[0].campaign_id).get(actor.member_id, ())
+    groups = {issue.recipient_group for issue in sealed if issue.id in signed_ids}
+    return [issue for issue in sealed if issue.recipient_group in groups]
 
 
 def set_member_access(

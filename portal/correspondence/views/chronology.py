@@ -13,6 +13,7 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns.service import get_campaign
+from portal.campaigns.sources import list_linked_ids
 from portal.campaigns.views import is_hidden_from_members
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
@@ -60,6 +61,7 @@ def render_case_page(campaign_id: str, problems: Sequence[FieldError] = ()) -> s
     actor, zone = current_actor(), get_default_time_zone()
     case = db.read(chronology.get_chronology, actor, campaign_id=campaign_id, zone=zone)
     campaign = db.read(get_campaign, actor, campaign_id)
+    linked_ids = db.fetch(list_linked_ids, campaign_id) if actor.is_staff else ()
     return render_template(
         "correspondence/index.html",
         problems=problems,
@@ -73,6 +75,7 @@ def render_case_page(campaign_id: str, problems: Sequence[FieldError] = ()) -> s
         P=Permission,
         access_form=forms.MemberAccessForm(sight=case.view.member_access.value),
         is_addressed=not campaign.is_statement,
+        linked_cases=[db.read(get_campaign, actor, key) for key in linked_ids],
         collects_works=campaign.collects_works,
         can_pursue=not (actor.is_staff or campaign.is_statement)
         and db.read(may_pursue_case, actor, campaign_id),
