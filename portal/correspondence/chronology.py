@@ -22,7 +22,7 @@ from portal.correspondence import service, signatory_email
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import Attachment, CorrespondenceView, IssueCorrespondence, has_same_recipient
 from portal.correspondence.inquiries import get_inquiry_exhibits
-from portal.correspondence.labels import ASSESSMENT_LABELS, CHANNEL_LABELS, FAILURE_REASONS
+from portal.correspondence.labels import ASSESSMENT_LABELS, CHANNEL_LABELS, FAILURE_REASONS, describe_edition
 from portal.correspondence.models import CaseNote, NegotiationMandate
 from portal.letters.dto import IssueView
 from portal.letters.register.queries import get_name_removals, list_notices
@@ -158,7 +158,7 @@ def iter_letter_events(letter: IssueCorrespondence) -> Iterator[CaseEvent]:
                 None,
             ),
         )
-        edition = msg("Public edition") if delivery.is_public_edition else msg("Recipient edition")
+        edition = describe_edition(delivery)
         is_staff_note = not (delivery.subject or delivery.failed_at)  # Otherwise, it describes a failure.
         is_shared = {"sent": delivery.is_slip_shared, "delivered": delivery.is_proof_shared}
         details = (

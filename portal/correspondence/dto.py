@@ -7,6 +7,7 @@ from datetime import datetime
 from portal.campaigns.recipients import is_same_or_respelled
 from portal.core.actor import Actor
 from portal.correspondence.demand_status import Assessment, DemandStatus
+from portal.correspondence.edition_files import has_unsealed_copy
 from portal.correspondence.models import (
     Delivery,
     DeliveryChannel,
@@ -48,6 +49,7 @@ class DeliveryView:
     are those of an email that the portal sent, and None for members. Nor do they get its ``exhibit_files``.
     ``is_further`` marks an email in which staff wrote again about a letter that had been sent.
     ``is_enclosed`` marks a supplement that went in its letter's email. See `mark_enclosed`.
+    ``unsealed_copy`` is the current copy, if the email had it in place of any sealed file.
     """
 
     id: str
@@ -75,6 +77,12 @@ class DeliveryView:
     is_slip_shared: bool = False
     is_proof_shared: bool = False
     is_enclosed: bool = False
+    unsealed_copy: Attachment | None = None
+
+    @property
+    def email_key(self) -> tuple[datetime, str, str | None]:
+        """What the deliveries of a letter and its supplements share if they went in one email."""
+        return self.prepared_at, self.to_text, self.subject
 
 
 def has_same_recipient(one: IssueView, other: IssueView) -> bool:
@@ -83,19 +91,19 @@ def has_same_recipient(one: IssueView, other: IssueView) -> bool:
 
 
 def mark_enclosed(deliveries: Sequence[DeliveryView], issues: Sequence[IssueView]) -> list[DeliveryView]:
-    """Return a case's deliveries with ``is_enclosed`` set. The letter's delivery represents such an email."""
+    """Return a case's deliveries with ``is_enclosed`` set. The letter's delivery represents such an email.
+
+    Leave out a supplement that an earlier release recorded for an email that had only the unsealed copy.
+    """
     letter_ids = {issue.id for issue in issues if not issue.supplements}
-    emails = {
-        (one.prepared_at, one.to_text, one.subject)
-        for one in deliveries
-        if one.subject and one.issue_id in letter_ids
-    }
-    return [
-        replace(one, is_enclosed=True)
-        if one.issue_id not in letter_ids and (one.prepared_at, one.to_text, one.subject) in emails
-        else one
-        for one in deliveries
-    ]
+    emails = {one.email_key: one for one in deliveries if one.subject and one.issue_id in letter_ids}
+    marked = []
+    for one in deliveries:
+        if one.issue_id in letter_ids or one.email_key not in emails:
+            marked.append(one)
+        elif not emails[one.email_key].unsealed_copy:
+            marked.append(replace(one, is_enclosed=True))
+    return marked
 
 
 def is_correction(later: DeliveryView, failed: DeliveryView, deliveries: Sequence[DeliveryView]) -> bool:
@@ -238,6 +246,8 @@ def _build_attachment(name: str | None, digest: str | None, is_visible: bool) ->
 
 def build_delivery_view(actor: Actor, row: Delivery) -> DeliveryView:
     """Convert a row to a `DeliveryView`, omitting what the actor may not see."""
+    files = [Attachment(**file) for file in row.exhibit_files or () if actor.is_staff]
+    unsealed_copy = files.pop(0) if files and has_unsealed_copy(row) else None
     return DeliveryView(
         id=row.id,
         issue_id=row.issue_id,
@@ -261,7 +271,8 @@ def build_delivery_view(actor: Actor, row: Delivery) -> DeliveryView:
         void_reason=row.void_reason,
         is_public_edition=actor.is_staff and bool(row.is_public_edition),
         is_outcome_unknown=row.is_outcome_unknown,
-        exhibit_files=tuple(Attachment(**file) for file in row.exhibit_files or () if actor.is_staff),
+        exhibit_files=tuple(files),
+        unsealed_copy=unsealed_copy,
         is_further=bool(row.is_further),
         is_slip_shared=row.is_slip_shared,
         is_proof_shared=row.is_proof_shared,

@@ -2,9 +2,10 @@
 
 from dataclasses import dataclass
 
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import Session, object_session
 
 from portal.campaigns.sharing import is_hidden
+from portal.correspondence.models import Delivery
 from portal.evidence.service import ExhibitView, load_exhibits, map_exhibit_texts
 from portal.letters.dto import EditionView, IssueView
 from portal.letters.file_names import build_exhibit_name
@@ -83,6 +84,17 @@ def split_later_files(
             )
             files.append(EditionFile(exhibit, name, is_printed=False, is_confidential=is_confidential))
     return files, withheld, unenclosed
+
+
+def has_unsealed_copy(delivery: Delivery) -> bool:
+    """Return whether the first of a delivery's ``exhibit_files`` is the current copy, and not an exhibit."""
+    if not (delivery.is_copy and delivery.exhibit_files):
+        return False
+    session = object_session(delivery)
+    assert session is not None
+    campaign_id = get_issue_row(session, delivery.issue_id).campaign_id
+    exhibits = load_exhibits(session, campaign_id, include_removed=True)
+    return delivery.exhibit_files[0]["digest"] not in {exhibit.sha256 for exhibit in exhibits}
 
 
 def _is_hidden(session: Session, exhibit: ExhibitView) -> bool:

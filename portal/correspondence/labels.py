@@ -3,6 +3,7 @@
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.correspondence import email_outcomes
 from portal.correspondence.demand_status import Assessment
+from portal.correspondence.dto import DeliveryView
 from portal.correspondence.models import DeliveryChannel, DeliveryState
 from portal.notifications import outbox
 
@@ -41,3 +42,10 @@ FAILURE_REASONS = {
     ),
     email_outcomes.DELETED: msg("The email was deleted before the portal could record whether it was sent."),
 }
+
+
+def describe_edition(email: DeliveryView) -> LazyMessage:
+    """Name the form in which an email from the portal had the letter."""
+    if email.unsealed_copy:
+        return msg("Unsealed copy of the letter")
+    return msg("Public edition") if email.is_public_edition else msg("Recipient edition")

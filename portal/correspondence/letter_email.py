@@ -309,7 +309,7 @@ def _queue_email(
                 # The other rows are the letter's supplements'.
                 exhibit_files=exhibit_files if issue_id == draft.issue.id else None,
             )
-            for issue_id in content.issue_ids
+            for issue_id in ([draft.issue.id] if content.current_copy else content.issue_ids)
         ]
     session.add_all(rows)
     for row in rows:

@@ -4,6 +4,7 @@ from flask import Flask
 
 from portal.campaigns.choices import narrow_consents
 from portal.core.letter.list_annex import build_list_annex_text
+from portal.correspondence.labels import describe_edition
 from portal.correspondence.views.deliveries import describe_delivery
 from portal.help.views import glossary_word, guide_file
 from portal.members.filters import JOIN_STATE_LABELS
@@ -28,6 +29,7 @@ def install_template_globals(app: Flask) -> None:
         count_listed_works=count_listed_works,
         describe_change_category=CHANGE_CATEGORY_LABELS.get,
         describe_delivery=describe_delivery,
+        describe_edition=describe_edition,
         describe_listing=describe_listing,
         describe_location=describe_location,
         format_printed_person=format_printed_person,

@@ -24,9 +24,12 @@ from portal.core.errors import Conflict, NotFound, ValidationError
 from portal.core.ids import new_id
 from portal.core.letter.address_blocks import get_block
 from portal.correspondence import email_draft, email_outcomes, entries, letter_email, service
+from portal.correspondence.chronology import get_chronology
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.earlier_addresses import load_earlier_addresses
+from portal.correspondence.escalation import case_file
 from portal.correspondence.letter_email import LetterEmail
+from portal.correspondence.models import Delivery
 from portal.document.blocks import build_sections
 from portal.document.document import Block, BlockKind, Document
 from portal.drafting.models import Letter
@@ -522,6 +525,38 @@ def test_copy_omits_an_unpublished_supplement_as_its_note_says(office):
     assert "are not counted here" in copy.cover_note
     for pdf in (preview, *attachments(office.received(CC)[0]).values()):
         assert re.findall(r"Company(\d)", "".join(read_pages(pdf))) == ["2"]
+
+
+@pytest.mark.parametrize("has_supplement_row", [False, pytest.param(True, marks=pytest.mark.variation)])
+def test_record_says_that_cc_got_only_the_unsealed_copy(office, monkeypatch, has_supplement_row):
+    def record_as_release_3(session, _actor):
+        row = session.get_one(Delivery, copy.id)
+        values = {column.key: getattr(row, column.key) for column in Delivery.__table__.columns}
+        session.add(Delivery(**values | {"id": new_id(), "issue_id": supplement.id, "exhibit_files": None}))
+
+    supplement, case = office.issued.issue_supplement(3), {"campaign_id": office.letter.campaign_id}
+    for issue in (office.letter, supplement):
+        office.issued.run(letters.publish_issue, issue_id=issue.id)
+    office.issued.run(supplements.withdraw_name, office.issued.member(0))
+    _, copy = office.send(cc=[CC])
+    assert db.fetch(lambda session: session.query(Delivery).filter_by(to_text=CC).count()) == 1
+    if has_supplement_row:
+        db.run(record_as_release_3, system_now())
+    office.discard_other_mail()
+    office.work()
+    (pdf,) = attachments(office.received(CC)[0]).values()
+    assert (copy.unsealed_copy.digest, copy.exhibit_files) == (digest_bytes(pdf), ())
+    assert [one.to_text for one in office.correspondence(issue_id=supplement.id).deliveries] == [TO]
+    events = db.read(get_chronology, office.staff, zone="UTC", **case).events
+    assert [(one.issue.id, one.details[2].render("en")) for one in events if CC in one.details] == [
+        (office.letter.id, "Unsealed copy of the letter")
+    ]
+    assert "Unsealed copy of the letter" in office.read(f"/deliveries/{copy.id}")
+    monkeypatch.setattr(case_file.bundle_tasks, "collect_bundle_files", lambda *_args, **_kwargs: [{}])
+    bundle = db.read(case_file._collect_files, office.staff, installation=office.installation, **case)
+    (path,) = (path for path in bundle if re.search(r"email-\d.txt", path) and b"Cc: " in bundle[path]())
+    assert b"Edition: unsealed copy" in bundle[path]()
+    assert bundle[path.replace(".txt", ".unsealed-copy.pdf")]() == pdf
 
 
 def test_new_reader_of_the_recipient_edition_is_confirmed_and_gets_the_typed_note(office):

@@ -62,8 +62,8 @@ class OutgoingLetter(RequestModel):
         _Addresses | None,
         Field(
             max_length=letter_email.MAX_ADDRESSES,
-            description="Default: the addresses that failed, or else those of the first delivery to this "
-            "recipient, or else the stored one.",
+            description="Default: the addresses that failed, or else those of the first delivery of a "
+            "letter with exactly this printed address, or else the stored one if it was entered for that.",
         ),
     ] = None
     cc: Annotated[
@@ -83,7 +83,7 @@ class OutgoingLetter(RequestModel):
         Field(
             description="The edition for To. Default: the one that the default addresses last got, or else "
             "`addressee`. Once anything has been sent, it is required before anything recipient-only goes to "
-            "an address whose last email was not the recipient edition."
+            "an address whose last email held nothing recipient-only."
         ),
     ] = None
     accept_withheld: Annotated[
@@ -97,7 +97,8 @@ class OutgoingLetter(RequestModel):
         list[Annotated[int, Field(ge=1, le=100_000), ACCEPT_WHOLE_FLOAT]] | None,
         Field(
             description="The numbers of the exhibits to attach. Default: every enclosure. Each "
-            "email gets those of its edition, and only To gets one that the letter does not print."
+            "email gets those of its edition, and only To gets one that the letter does not print. "
+            "A file that goes with the public edition is searched for withheld names and titles."
         ),
     ] = None
     again: Annotated[
@@ -192,7 +193,12 @@ class Delivery(ResponseModel):
     confirmed_at: datetime | None
     failed_at: datetime | None
     is_copy: Annotated[bool, Field(description="True for a Cc address.")] = False
-    is_public_edition: Annotated[bool, Field(description="True if the portal emailed that edition.")] = False
+    is_public_edition: Annotated[
+        bool, Field(description="True if the portal emailed that edition, or `unsealed_copy`.")
+    ] = False
+    unsealed_copy: Annotated[
+        Attachment | None, Field(description="The current copy, if the email had it and no sealed file.")
+    ] = None
     is_further: Annotated[bool, Field(description="True for a further email about a sent letter.")] = False
     subject: str | None = None
     cover_note: str | None = None

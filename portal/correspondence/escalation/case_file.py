@@ -102,22 +102,9 @@ def _collect_files(
     answers = []
     for entry in chronology.view.issues:
         issue, folder = entry.issue, archive.sanitize_file_name(entry.issue.reference)
-        emails = (
-            _format_cover_email(one, chronology.zone, actor.language)
-            for one in entry.deliveries
-            if one.cover_note
+        paths |= _collect_emails(
+            entry.deliveries, f"{folder}/association", chronology.zone, actor, installation
         )
-        paths |= {
-            f"{folder}/association/cover-email-{n}.txt": text.encode for n, text in enumerate(emails, 1)
-        }
-        paths |= {  # No letter may print these, and staff may have removed the exhibit since.
-            f"{folder}/association/further-enclosures/{file.name}": partial(
-                installation.files.get, file.digest
-            )
-            for one in entry.deliveries
-            if one.is_further
-            for file in one.exhibit_files
-        }
         *_, bundle_paths = bundle_tasks.collect_bundle_files(
             session, actor, issue_id=issue.id, installation=installation
         )
@@ -186,6 +173,22 @@ def _collect_files(
     return paths
 
 
+def _collect_emails(
+    deliveries: Iterable[DeliveryView], folder: str, zone: ZoneInfo, actor: Actor, installation: Installation
+) -> dict[str, bundle_tasks.Fetch]:
+    """Return a letter's cover emails, and those of their attachments that the bundle may otherwise lack."""
+    paths: dict[str, bundle_tasks.Fetch] = {}
+    for number, email in enumerate((one for one in deliveries if one.cover_note), 1):
+        stem = f"{folder}/cover-email-{number}"
+        paths[f"{stem}.txt"] = _format_cover_email(email, zone, actor.language).encode
+        if email.unsealed_copy:
+            paths[f"{stem}.unsealed-copy.pdf"] = partial(installation.files.get, email.unsealed_copy.digest)
+        # No letter may print these, and staff may have removed the exhibit since.
+        for file in email.exhibit_files if email.is_further else ():
+            paths[f"{folder}/further-enclosures/{file.name}"] = partial(installation.files.get, file.digest)
+    return paths
+
+
 def _collect_notes(
     chronology: Chronology,
     answers: Iterable[CaseEvent],
@@ -229,12 +232,14 @@ def _name_receipt(signoff: SignoffView, issue: IssueView, zone: ZoneInfo, langua
 def _format_cover_email(email: DeliveryView, zone: ZoneInfo, language: str) -> str:
     """Return one address's copy of a cover email as text, with the state of its delivery."""
     state = UNKNOWN_OUTCOME_LABEL if email.is_outcome_unknown else DELIVERY_LABELS[email.state]
-    enclosures = "".join(f"Enclosure: {file.name}\n" for file in email.exhibit_files)
+    files = filter(None, (email.unsealed_copy, *email.exhibit_files))
+    enclosures = "".join(f"Enclosure: {file.name}\n" for file in files)
+    edition = "unsealed copy" if email.unsealed_copy else "public" if email.is_public_edition else "recipient"
     return (
         f"Date: {email.prepared_at.astimezone(zone):%Y-%m-%d %H:%M %z}\n"
         f"{'Cc' if email.is_copy else 'To'}: {email.to_text}\n"
         f"Subject: {email.subject}\n"
-        f"Edition: {'public' if email.is_public_edition else 'recipient'}\n"
+        f"Edition: {edition}\n"
         f"{enclosures}Status: {state.render(language)}\n\n"
         f"{email.cover_note}\n"
     )
