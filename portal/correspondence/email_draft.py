@@ -94,7 +94,7 @@ class EmailDraft:
             address for address in to if address_key(address) not in self.addresses.confidential_readers
         ]
         files = [file for file in main.exhibit_pdfs if file.exhibit.number in exhibits]
-        if any(one.is_confidential for one in (*main.enclosures, *files)):
+        if any(one.is_confidential for one in main.enclosures) or any(one.is_confidential for one in files):
             return unconfirmed
         if main.withheld_since:
             return [one for one in unconfirmed if not self.addresses.has_sealed_files(one, main.issue_ids)]
