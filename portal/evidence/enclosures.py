@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Literal
 
+from portal.campaigns.sharing import UNREAD
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.pdf.uploads.service import CleanedPdf, UnusablePdfError, clean_pdf, list_text_notices
@@ -14,7 +15,7 @@ PdfVersion = Literal["cleaned", "original"]
 
 @dataclass(frozen=True)
 class EnclosedPdf:
-    """The file to store, and the text of its pages if they could be read."""
+    """The file to store, and the text of its pages, with `UNREAD` for one that has none."""
 
     data: bytes
     text: str | None = None
@@ -55,8 +56,8 @@ def prepare_enclosure(
         raise UnchosenVersionError([reason], can_clean=False) from error
     if not version and (reasons := _list_reasons(cleaned)):
         raise UnchosenVersionError(reasons, can_clean=True)
-    text = "\n".join(paragraph for page in cleaned.texts for paragraph in page)
-    return EnclosedPdf(data if version == "original" else cleaned.data, text or None)
+    text = "\n".join("\n".join(page) or UNREAD for page in cleaned.texts) if any(cleaned.texts) else None
+    return EnclosedPdf(data if version == "original" else cleaned.data, text)
 
 
 def _list_reasons(cleaned: CleanedPdf) -> list[LazyMessage]:

@@ -7,6 +7,7 @@ import pikepdf
 import pytest
 
 from portal import db
+from portal.campaigns.sharing import SharedFile
 from portal.core.digest import digest_bytes
 from portal.core.errors import ValidationError
 from portal.correspondence import text_review
@@ -186,3 +187,10 @@ def test_enclosure_with_a_secret_is_hidden_once_a_letter_is_issued(case):
     exhibit = enclose(case)
     shared = db.read(evidence.list_exhibits, case.manager(0), campaign_id=case.scenario.campaign_id)
     assert exhibit.number not in [one.number for one in shared]
+
+
+@pytest.mark.variation
+def test_enclosure_with_a_page_without_text_is_not_searchable():
+    enclosure = prepare_enclosure(make_pdf("Our survey", ""), "a.pdf", version="cleaned")
+    assert "Our survey" in enclosure.text
+    assert not SharedFile("exhibits", "a.pdf", enclosure.text).is_searchable
