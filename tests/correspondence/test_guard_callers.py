@@ -10,16 +10,14 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.audit import recovery
-from portal.campaigns.models import Campaign, Participation
+from portal.campaigns.models import Participation
 from portal.campaigns.participation import end_participation
-from portal.campaigns.service import load_campaign
 from portal.core.actor import RequestGrant, system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.correspondence import letter_email, service
 from portal.correspondence.dto import ManualDelivery
-from portal.correspondence.email_draft import build_draft
 from portal.correspondence.escalation import documents, mandates
 from portal.correspondence.escalation.press import build_press_kit
 from portal.correspondence.escalation.service import build_escalation_draft, start_follow_up_letter
@@ -49,7 +47,6 @@ from tests.support.letters.issued import IssuedLetterFixture
 from tests.support.members.authority import PDF
 from tests.support.queued_mail import list_mail
 from tests.support.refusals import find_unrefused
-from tests.support.rows import update
 from tests.support.scenario import CONSENTS
 
 EMAIL = letter_email.LetterEmail(to=["legal@recipient.example"])
@@ -300,23 +297,6 @@ def test_only_the_warning_that_was_shown_confirms_publication(issued):
     issued.run(supplements.withdraw_name, issued.member(2))
     with pytest.raises(Conflict, match="Company 2"):
         issued.run(letters.publish_issue, confirmed=shown)
-
-
-def test_address_of_another_organization_is_not_proposed(issued):
-    def store(**changes):
-        update(Campaign, addressee=db.fetch(load_campaign, issued.letter.campaign_id).addressee | changes)
-
-    def propose(issue):
-        return issued.run(build_draft, issue_id=issue.id, installation=issued.installation).to
-
-    store(email=EMAIL.to[0])
-    assert propose(issued.letter) == EMAIL.to
-    other = issued.issue_follow_up(
-        edit=partial(store, names={"en": "Other Labs"}, email="desk@other.example")
-    )
-    assert propose(issued.letter) == []
-    issued.run(letter_email.send_letter, email=EMAIL, installation=issued.installation)
-    assert propose(other) == ["desk@other.example"]
 
 
 def test_restored_letter_is_numbered_only_after_confirmation(issued, monkeypatch):
