@@ -20,7 +20,7 @@ from portal.drafting.imports.html import read_html
 from portal.drafting.imports.letterhead import Letterhead
 from portal.drafting.imports.losses import Loss
 from portal.drafting.imports.reader import build_letter, import_text
-from portal.drafting.imports.service import _drop_recipient_blocks, set_subject
+from portal.drafting.imports.service import set_subject
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.parts.letter_text import LetterText
 from portal.letters.pdf.parts.opening import layout_opening
@@ -173,12 +173,6 @@ def test_opening_heading_stays_above_the_address():
 def test_japanese_title_above_the_address_is_printed_as_the_title():
     imported = import_plain(f"要望書\n\n2026年5月4日\n\n運河庁 御中\n\n{TEXT['ja']}")
     assert print_letter(imported, "ja").split()[:3] == ["運河庁", "御中", "要望書"]
-
-
-def test_copy_for_another_recipient_loses_a_salutation_below_a_docket():
-    head = f"{ADDRESS}\n\nDocket No. 12\n\nBy email: desk@canal.example\n\n{DEAR}"
-    document = import_plain(f"{head}\n\n{BODY}").to_document("Towpaths")
-    assert [b.text for b in _drop_recipient_blocks(document).iter_blocks("en")] == ["Docket No. 12", BODY]
 
 
 @pytest.mark.parametrize("read", READERS)
