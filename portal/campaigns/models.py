@@ -7,7 +7,7 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
-from portal.core.letter.addressee import Addressee
+from portal.core.letter.addressee import Addressee, ShortNames
 from portal.db import Base, Id, Instant, Json, append_only, enum_type
 
 
@@ -91,6 +91,9 @@ class Campaign(Base):
     )
     drafted_for: Mapped[Addressee | None] = mapped_column(
         Json, comment="the addressee for which the draft was written, until it is next sent"
+    )
+    short_names: Mapped[ShortNames | None] = mapped_column(
+        Json, comment="the recipients' names that staff chose, by language and address block"
     )
     is_email_outdated: Mapped[bool] = mapped_column(
         server_default=sa.false(), comment="whether the email address was entered for another printed address"

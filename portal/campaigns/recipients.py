@@ -1,11 +1,11 @@
 """Further recipients and cc entries: lines of plain text that are stored with a campaign's addressee."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Final
 
 from portal.campaigns.address_blocks import normalize_blocks, update_blocks
 from portal.core.errors import FieldError
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import msg
 from portal.core.i18n.salutations import strip_honorific
 from portal.core.letter.address_blocks import split_recipients
 from portal.core.letter.addressee import LIST_KEYS, Addressee, FurtherRecipients
@@ -15,7 +15,8 @@ from portal.lib.name_changes import NameChange, compare_spellings
 from portal.members.registry.printing import check_address, check_printable
 
 _DETAILS: Final = ("office", "person", "email")
-MAX_ENTRIES: Final = 20
+MAX_RECIPIENTS: Final = 21
+MAX_COPIES: Final = 20
 MAX_LENGTH: Final = 200
 
 
@@ -140,35 +141,34 @@ def is_name_missing(addressee: Addressee) -> bool:
 
 
 def list_recipient_errors(addressee: Addressee) -> list[FieldError]:
-    """Return an error for each list or block that is too long and each entry that cannot be printed.
+    """Return one error if there are too many recipients or copies, or else one for each unprintable entry.
 
     The errors of a block are for the fields ``block_<language>`` and ``cc_<language>``.
     """
-    errors = [error for key in LIST_KEYS for error in _iter_entry_errors(key, addressee.get(key) or [])]
-    for code, block in addressee.get("blocks", {}).items():
-        recipients = split_recipients(block["lines"])
-        if len(recipients) > MAX_ENTRIES + 1:
-            errors.append(FieldError(f"block_{code}", _describe_limit(MAX_ENTRIES + 1)))
-        elif message := next(filter(None, (check_address({code: lines}) for lines in recipients)), None):
+    blocks, further = addressee.get("blocks", {}), addressee.get("recipients") or []
+    counts = [len(split_recipients(block["lines"])) for block in blocks.values() if block["lines"]]
+    if max(counts or [len(further) + 1]) > MAX_RECIPIENTS:
+        return [FieldError("", msg("A letter can have up to %(n)s recipients.", n=MAX_RECIPIENTS))]
+    if max(len(one.get("cc") or ()) for one in (addressee, *blocks.values())) > MAX_COPIES:
+        return [
+            FieldError(
+                "", msg("A letter can be copied to up to %(n)s people or organisations.", n=MAX_COPIES)
+            )
+        ]
+    errors = [error for key in LIST_KEYS for error in list_entry_errors(key, addressee.get(key) or [])]
+    for code, block in blocks.items():
+        messages = (check_address({code: lines}) for lines in split_recipients(block["lines"]))
+        if message := next(filter(None, messages), None):
             errors.append(FieldError(f"block_{code}", message))
-        errors += _iter_entry_errors(f"cc_{code}", block["cc"])
+        errors += list_entry_errors(f"cc_{code}", block["cc"])
     return errors
 
 
-def _describe_limit(limit: int) -> LazyMessage:
-    return msg("Enter no more than %(n)s recipients.", n=limit)
-
-
-def _iter_entry_errors(field: str, lines: Sequence[str]) -> Iterator[FieldError]:
-    if len(lines) > MAX_ENTRIES:
-        yield FieldError(field, _describe_limit(MAX_ENTRIES))
-    for line in lines[:MAX_ENTRIES]:
-        if len(line) > MAX_LENGTH:
-            yield FieldError(
-                field, msg("Use no more than %(n)s characters for each recipient.", n=MAX_LENGTH)
-            )
-        elif message := check_printable(line):
-            yield FieldError(field, message)
+def list_entry_errors(field: str, lines: Sequence[str]) -> list[FieldError]:
+    """Return an error for each of the *lines* that is too long or cannot be printed."""
+    too_long = msg("Use no more than %(n)s characters for each recipient.", n=MAX_LENGTH)
+    messages = (too_long if len(line) > MAX_LENGTH else check_printable(line) for line in lines)
+    return [FieldError(field, message) for message in messages if message]
 
 
 def list_addressee_errors(addressee: Addressee) -> list[FieldError]:

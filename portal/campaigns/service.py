@@ -32,7 +32,7 @@ from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.letter.address_blocks import is_same_address, list_all_further_recipients
-from portal.core.letter.addressee import Addressee
+from portal.core.letter.addressee import Addressee, ShortNames
 from portal.core.letter.annexes import AnnexKind, AnnexLetters, assign_annex_letters
 from portal.core.letter.statements import is_statement
 from portal.core.permissions import Permission
@@ -82,6 +82,7 @@ class CampaignView:
     drafted_for: Addressee | None = None
     """The address for which the draft was written, if that has changed since a letter was last sent."""
     is_email_outdated: bool = False
+    short_names: ShortNames = field(default_factory=dict)
 
     @property
     def has_several_recipients(self) -> bool:
@@ -454,5 +455,6 @@ def _to_campaign_view(row: Campaign) -> CampaignView:
         annex_changes=tuple(row.annex_changes or ()),
         former_recipients=row.former_recipients or (),
         drafted_for=row.drafted_for,
+        short_names=row.short_names or {},
         is_email_outdated=row.is_email_outdated,
     )

@@ -35,6 +35,7 @@ class CaseText:
     press_issue_id: str | None = None
     is_exhibit: bool = False
     is_title: bool = False
+    is_short_name: bool = False
 
     @property
     def digest(self) -> str:
@@ -113,3 +114,5 @@ def _iter_public_texts(session: Session, campaign_id: str) -> Iterator[CaseText]
         )
     for text in list_strings(list_register_texts(session, campaign_id)):
         yield CaseText(label=msg("Public page"), key=text, content=text, is_public=True)
+    for name in list_strings(load_campaign(session, campaign_id).short_names):
+        yield CaseText(label=msg("Short name"), key=name, content=name, is_public=True, is_short_name=True)

@@ -15,13 +15,15 @@ from portal.core.i18n.messages import (
     multilingual_message,
 )
 from portal.core.i18n.salutations import build_salutation
+from portal.core.letter.addressee import ShortNames
 from portal.core.letter.later_date import get_printed_date
 from portal.core.letter.record import Record
-from portal.correspondence.citations import cite_recipients, cite_reference, list_recipient_names
+from portal.correspondence.citations import cite_reference
 from portal.correspondence.demand_status import Demand
 from portal.document.document import Section, document_from_json
 from portal.document.inline import to_plain_text
 from portal.drafting.imports.head_order import find_salutation
+from portal.drafting.recipient_names import list_short_names
 from portal.letters.dto import IssueView
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.parts.conventions import format_date
@@ -84,13 +86,14 @@ def _describe_reply_date(record: Record, demands: Sequence[Demand], language: st
     return msg("The letter asks for a reply by %(day)s.", day=day)
 
 
-def _greet_recipients(record: Record, language: str) -> LazyMessage | None:
+def _greet_recipients(record: Record, chosen: ShortNames, language: str) -> LazyMessage | None:
     """Return the letter's own salutation, or else a line for each recipient. 拝啓 names nobody."""
     if language != "ja" and (own := find_salutation(get_own_sections(record, language))):
         return multilingual_message({language: to_plain_text(own.text)})
-    first, *others = list_recipient_names(record, language) or [""]
+    first, *others = list_short_names(record["addressee"], chosen, language) or [""]
     person = get_localized_text(record["addressee"].get("person"), language)
-    lines = [build_salutation(first, "" if others and language != "ja" else person)]  # "Dear …" must be last.
+    omits_person = person == first or (others and language != "ja")  # "Dear …" must be last.
+    lines = [build_salutation(first, "" if omits_person else person)]
     lines += [build_salutation(name, "") for name in others]
     text = "\n".join(line.render(language) for line in lines if line)
     return multilingual_message({language: text}) if text else None
@@ -135,7 +138,7 @@ def build_cover_note(
     if not is_sealed:
         status.insert(0, msg("The attachment is an unsealed copy of the letter, without its annexes."))
     paragraphs = [
-        None if is_copy else _greet_recipients(record, language),
+        None if is_copy else _greet_recipients(record, issue.short_names, language),
         msg(
             "We write further to the letter “%(subject)s” (%(reference)s) from %(association)s. It is "
             "attached again for your convenience.",
@@ -167,8 +170,8 @@ def build_cover_note(
         msg("We would be grateful for your reply.")
         if occasion.is_further and not (is_copy or occasion.has_reply or issue.is_statement)
         else None,
-        msg("The letter is addressed to %(name)s.", name=cite_recipients(record, has_honorifics=True))
-        if is_copy and list_recipient_names(record, language)
+        msg("The letter is addressed to %(name)s.", name=multilingual_message(issue.recipient_names))
+        if is_copy and not issue.is_statement
         else None,
         msg("This edition may include names or details that are not public. Please do not publish it.")
         if is_confidential

@@ -16,7 +16,7 @@ from portal.letters import service as letters
 from portal.letters.dto import IssueView
 from portal.members.registry.service import load_member
 from portal.members.seats.service import list_active_seats
-from portal.signoffs.emails import list_recipients, notify_company
+from portal.signoffs.emails import notify_company
 from portal.signoffs.rounds.queries import build_round_view, list_roll_member_ids, list_round_rows
 
 REPLIES_JOB: Final = "correspondence.announce_replies"
@@ -134,4 +134,4 @@ def _describe_case(session: Session, campaign_id: str) -> dict[str, Any]:
 
 def _describe_letter(issue: IssueView) -> dict[str, Any]:
     letter = issue.editions[0].projection
-    return {"title": dict(letter["subject"]), "addressees": list_recipients(letter["addressee"])}
+    return {"title": dict(letter["subject"]), "addressees": [issue.recipient_names]}

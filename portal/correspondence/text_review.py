@@ -11,6 +11,7 @@ from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns import sharing
 from portal.campaigns.secrets import PUBLIC_PAGES, Reader
+from portal.campaigns.short_names import remove_short_name
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
 from portal.core.errors import PassageError, StaleDataError
@@ -47,7 +48,8 @@ def list_texts_to_check(session: Session, actor: Actor, *, campaign_id: str) -> 
         if problems or is_hidden:
             exempt_id = None if text.reader_id else sharing.find_exempt_id(session, campaign_id, text.key)
             names = load_member(session, exempt_id).names if exempt_id else None
-            is_dropped = text.is_public and not sharing.is_publishable(session, campaign_id, text.content)
+            is_searched = text.is_public and not text.is_short_name
+            is_dropped = is_searched and not sharing.is_publishable(session, campaign_id, text.content)
             items.append(_Item(text, problems, is_hidden or is_dropped, names))
     return items
 
@@ -72,6 +74,8 @@ def set_text_shared(
         sharing.unhide(session, campaign_id, text.key)
         if text.is_exhibit:
             sharing.keep_exhibit_text(session, actor, campaign_id, text.content, is_title=text.is_title)
+    elif text.is_short_name:
+        remove_short_name(session, campaign_id, text.content)
     else:
         sharing.hide(session, campaign_id, text.key)
     kind = "campaigns:text:shared" if is_shared else "campaigns:text:hidden"

@@ -13,7 +13,7 @@ from portal.core.letter.address_blocks import get_block, is_same_address
 from portal.core.letter.addressee import AddressBlock, Addressee
 from portal.drafting.address_fields import derive_addressee, get_field_language
 
-MAX_BLOCK_TEXT: Final = 6_000
+MAX_BLOCK_TEXT: Final = 20_000
 """Maximum length of a typed address block or list of copies, in characters."""
 
 

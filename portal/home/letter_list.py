@@ -15,6 +15,7 @@ from portal.core.permissions import Permission
 from portal.correspondence.service import list_correspondence
 from portal.drafting import service as drafting
 from portal.drafting.follow_ups import list_active_letters, select_active_letters
+from portal.drafting.recipient_names import name_recipients
 from portal.evidence.offers import select_any_pending_offer
 from portal.letters.dto import IssueView
 from portal.letters.register.queries import count_signatories, select_sealed_letter_ids
@@ -45,9 +46,9 @@ class LetterRow:
 
     @property
     def recipient(self) -> Mapping[str, str]:
-        """The recipient's names. A draft that was discarded since the issue may have changed the case's."""
-        editions = self.status.issue.editions if self.status.issue else ()
-        return (editions[0].projection["addressee"] if editions else self.status.campaign.addressee)["names"]
+        """The recipients' names. A draft that was discarded since the issue may have changed the case's."""
+        issue, campaign = self.status.issue, self.status.campaign
+        return (issue and issue.recipient_names) or name_recipients(campaign.addressee, campaign.short_names)
 
     @property
     def is_finished(self) -> bool:

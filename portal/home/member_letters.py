@@ -159,7 +159,7 @@ def _build_row(session: Session, actor: Actor, stage: Stage, *, asks_mandate: bo
         )
     if actor.grant:
         actor = replace(actor, grant=replace(actor.grant, round_id=view.id, letter_id=view.letter_id))
-    recipient = view.frame["addressee"]["names"]
+    recipient = view.recipient_names
     row = _Row(
         subject=stage.subject, company=company, started_at=view.opened_at, page=page, recipient=recipient
     )

@@ -9,6 +9,7 @@ from sqlalchemy.orm import Session
 lazy from rapidfuzz import fuzz, process
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.short_names import load_short_names
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import LazyMessage, msg
@@ -16,6 +17,7 @@ from portal.core.letter.address_blocks import list_all_further_recipients
 from portal.core.normalization import SearchTerms
 from portal.core.permissions import Permission
 from portal.drafting import search as drafting_search
+from portal.drafting.recipient_names import name_recipients
 from portal.evidence import service as evidence
 from portal.identity.people.email_addresses import address_key
 from portal.identity.people.service import find_people, get_people
@@ -56,6 +58,7 @@ class LetterHit:
 
     letter: drafting_search.LetterTitle
     issue: IssueReference | None
+    recipient_names: Mapping[str, str]
 
 
 @dataclass(frozen=True)
@@ -176,7 +179,7 @@ def _search_letters(
     session: Session, actor: Actor, terms: SearchTerms, first: int, number: int
 ) -> SearchResultGroup:
     issues = {reference.letter_id: reference for reference in letters.list_issue_references(session, actor)}
-    hits: dict[str, LetterHit] = {}
+    matches: dict[str, drafting_search.LetterTitle] = {}
     texts: dict[str, str] = {}
     for letter in drafting_search.list_letter_titles(session, actor):
         issue = issues.get(letter.id)
@@ -186,12 +189,18 @@ def _search_letters(
             (*letter.title.values(), issue.reference if issue else "", *recipients)
         )
         if normalization.matches_search(text, terms):
-            hits[letter.id], texts[letter.id] = LetterHit(letter, issue), text
+            matches[letter.id], texts[letter.id] = letter, text
     order = _rank_ids(texts, terms)[first : first + number]
     titles = _get_campaign_titles(session, actor) if order else {}
-    return SearchResultGroup(
-        kind=SearchKind.letters, hits=tuple(hits[key] for key in order), found=len(hits), campaigns=titles
-    )
+    hits = tuple(_build_letter_hit(session, matches[key], issues.get(key)) for key in order)
+    return SearchResultGroup(kind=SearchKind.letters, hits=hits, found=len(matches), campaigns=titles)
+
+
+def _build_letter_hit(
+    session: Session, letter: drafting_search.LetterTitle, issue: IssueReference | None
+) -> LetterHit:
+    chosen = load_short_names(session, letter.campaign_id)
+    return LetterHit(letter, issue, name_recipients(letter.addressee or {"names": {}}, chosen))
 
 
 def _search_members(

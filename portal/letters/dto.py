@@ -6,8 +6,10 @@ from datetime import datetime
 
 from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.letter.addressee import ShortNames
 from portal.core.letter.record import Projection
 from portal.core.letter.statements import is_statement
+from portal.drafting.recipient_names import name_recipients
 from portal.letters.models import IN_FORCE_STATES
 from portal.letters.register.addenda import LetterAddenda
 from portal.letters.register.withdrawals import WithdrawalSummary
@@ -81,6 +83,14 @@ class IssueView:
     """Whether this is a supplement to a letter that was withdrawn or superseded."""
     recipient_group: int = 0
     """0, unless the letter is to a former recipient of its case (`CampaignView.get_recipient_group`)."""
+    short_names: ShortNames = field(default_factory=dict)
+
+    @property
+    def recipient_names(self) -> dict[str, str]:
+        """All the recipients as one phrase, by language. Empty for a statement, and until it is sealed."""
+        if not self.editions:
+            return {}
+        return name_recipients(self.editions[0].projection["addressee"], self.short_names)
 
     @property
     def is_in_force(self) -> bool:
@@ -147,6 +157,8 @@ class PublicLetter:
     date: str
     subject: Mapping[str, str]
     addressee_names: Mapping[str, str]
+    """The main recipient's field, which the API returns. Pages show ``recipient_names``."""
+    recipient_names: Mapping[str, str]
     association_names: Mapping[str, str]
     total: int
     state: str

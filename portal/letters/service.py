@@ -14,15 +14,18 @@ from portal.audit.hold import require_no_hold
 from portal.campaigns import service as campaigns
 from portal.campaigns import sharing
 from portal.campaigns.secrets import PUBLIC_PAGES
+from portal.campaigns.short_names import map_short_names
 from portal.core.actor import Actor, require_permission, require_private_access, step_up_binding
 from portal.core.errors import Conflict, NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.letter.addressee import ShortNames
 from portal.core.letter.later_date import get_printed_date
 from portal.core.letter.record import FullRecord, Projection
 from portal.core.letter.statements import is_statement
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.drafting import follow_ups
+from portal.drafting.recipient_names import name_recipients
 from portal.letters.dto import (
     CopyView,
     EditionView,
@@ -437,7 +440,11 @@ def list_public_letters(session: Session) -> tuple[PublicLetter, ...]:
         .where(Issue.published_at.is_not(None))
         .order_by(Issue.published_at.desc())
     )
-    return tuple(_build_public_letter(row, edition_row.projection) for row, edition_row in rows)
+    chosen = map_short_names(session)
+    return tuple(
+        _build_public_letter(row, edition.projection, chosen.get(row.campaign_id, {}))
+        for row, edition in rows
+    )
 
 
 def list_current_letters(session: Session, limit: int | None = None) -> tuple[PublicLetter, ...]:
@@ -520,12 +527,13 @@ def _build_public_page(session: Session, row: Issue) -> PublicLetterPage:
     )
 
 
-def _build_public_letter(row: Issue, projection: Projection) -> PublicLetter:
+def _build_public_letter(row: Issue, projection: Projection, chosen: ShortNames) -> PublicLetter:
     return PublicLetter(
         reference=row.reference,
         date=get_printed_date(projection).isoformat(),
         subject=projection["subject"],
         addressee_names=projection["addressee"]["names"],
+        recipient_names=name_recipients(projection["addressee"], chosen),
         association_names=projection["association"]["names"],
         total=projection["signatories"]["total"],
         state=row.state.value,
@@ -590,6 +598,7 @@ def build_issue_view(session: Session, row: Issue, *, only: Edition | None = Non
         published_at=row.published_at,
         end_reason=case_names.get_public_reason(session, row),
         successor=row.successor,
+        short_names=campaign.short_names,
         ended_at=row.ended_at,
         has_original_ended=original is not None and original.state not in IN_FORCE_STATES,
         recipient_group=campaign.get_recipient_group(editions[0].projection["addressee"]) if editions else 0,

@@ -14,7 +14,7 @@ from typing import Any, Final
 from unicodedata import normalize
 
 from portal.campaigns.letter_options import LetterOptions, SignatoryStyle, parse_letter_options
-from portal.campaigns.recipients import list_recipient_errors
+from portal.campaigns.recipients import list_entry_errors, list_recipient_errors
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.letter.addressee import Addressee
@@ -154,7 +154,8 @@ def read_rehearsal_input(
 def build_addressee(recipients: Sequence[str]) -> Addressee:
     """Return a campaign's addressee for one or more lines of text. Raises `ValidationError`."""
     lines = [" ".join(line.split()) for line in recipients]
-    messages = [error.message for error in list_recipient_errors({"names": {}, "recipients": lines})]
+    errors = list_entry_errors("", lines[:1]) + list_recipient_errors({"names": {}, "recipients": lines[1:]})
+    messages = [error.message for error in errors]
     if not all(lines):
         messages.append(msg("Enter the recipient’s name."))
     if messages:

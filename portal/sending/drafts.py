@@ -17,7 +17,7 @@ from portal.campaigns.participation import has_joined
 from portal.campaigns.recipients import normalize_addressee
 from portal.campaigns.sources import find_linked_source
 from portal.core.actor import Actor, require_permission
-from portal.core.i18n.messages import LANGUAGES, get_localized_text, msg
+from portal.core.i18n.messages import LANGUAGES, get_localized_text, msg, multilingual_message
 from portal.core.letter.addressee import Addressee
 from portal.core.letter.statements import is_statement
 from portal.core.permissions import Permission
@@ -27,6 +27,7 @@ from portal.drafting.follow_ups import list_active_letters, list_supplement_ids
 from portal.drafting.imports import service as imports
 from portal.drafting.imports.reader import ImportedLetter
 from portal.drafting.readdressing import get_letter_addressee
+from portal.drafting.recipient_names import name_recipients
 from portal.letters.service import find_letter_issue
 from portal.letters.supplements import start_supplement
 from portal.lib.company_names import get_base_key
@@ -71,10 +72,8 @@ def build_default_title(addressee: Addressee) -> dict[str, str]:
     """Return the title of a letter or statement that has no subject, in the portal's languages."""
     if is_statement(addressee):
         return {code: msg("Joint statement").render(code) for code in LANGUAGES}
-    return {
-        code: msg("Letter to %(name)s", name=get_localized_text(addressee["names"], code)).render(code)
-        for code in LANGUAGES
-    }
+    title = msg("Letter to %(name)s", name=multilingual_message(name_recipients(addressee, {})))
+    return campaigns.build_title({code: title.render(code) for code in LANGUAGES})
 
 
 def to_campaign_title(subject: Mapping[str, str]) -> dict[str, str]:

@@ -3,12 +3,13 @@
 from datetime import datetime
 
 from portal import db
+from portal.campaigns.short_names import load_short_names
 from portal.core.actor import Actor
+from portal.drafting.recipient_names import name_recipients
 from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
 from portal.sending.languages import list_languages
 from portal.sending.review import Review
-from portal.signoffs.emails import list_recipients
 from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.rounds.frame import has_schedule
 
@@ -18,9 +19,10 @@ def preview_requests(
 ) -> dict[str, tuple[str, str]]:
     """Return the subject and text of the first signer's email in each language, without a working link."""
     mail, frame = get_mailer(), review.frame
+    chosen = db.fetch(load_short_names, review.letter.campaign_id)
     context = {
         "association": frame["association"]["names"],
-        "addressees": list_recipients(frame["addressee"]),
+        "addressees": [name_recipients(frame["addressee"], chosen)],
         "subject": review.document.subject,
         "collects_works": has_schedule(frame),
         "original": frame.get("supplements"),

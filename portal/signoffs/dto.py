@@ -9,9 +9,11 @@ from typing import Any, Final
 from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage
+from portal.core.letter.addressee import ShortNames
 from portal.core.letter.frame import Frame
 from portal.core.letter.record import Mandate, PrintedSignature
 from portal.document.document import Document
+from portal.drafting.recipient_names import name_recipients
 from portal.signoffs.consents import Consents, Naming, covers_recipient
 from portal.signoffs.corrections.amendment_rules import AmendmentView
 from portal.signoffs.models import (
@@ -249,6 +251,12 @@ class RoundView:
     """Whether the round missed its deadline, and stays open only for staff to extend or end it."""
     reopenings: int = 0
     """How often it was reopened after being carried. ``closed_at`` is of the closing since, if any."""
+    short_names: ShortNames = field(default_factory=dict)
+
+    @property
+    def recipient_names(self) -> dict[str, str]:
+        """All the recipients as one phrase, by language. Empty for a statement."""
+        return name_recipients(self.frame["addressee"], self.short_names)
 
     @property
     def is_standard(self) -> bool:

@@ -6,10 +6,7 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
-from portal.core.letter.address_blocks import get_block, split_recipients
-from portal.core.letter.addressee import Addressee
 from portal.core.permissions import Role
-from portal.drafting.address_fields import find_names
 from portal.identity.people.email_addresses import address_key
 from portal.identity.people.service import get_people_by_email
 from portal.members.company_emails import CompanyEmail, email_company
@@ -228,27 +225,12 @@ def _queue(
     email_company(session, actor, key.partition(":")[0], [email])
 
 
-def list_addressees(round_: RoundView) -> list[dict[str, str] | str]:
-    """Return `list_recipients` for the addressee that was frozen with the round."""
-    return list_recipients(round_.frame["addressee"])
-
-
-def list_recipients(addressee: Addressee) -> list[dict[str, str] | str]:
-    """Return the addressee's names by language, followed by each further recipient."""
-    others: dict[int, dict[str, str]] = {}
-    for code in addressee.get("blocks") or ["en"]:
-        for number, name in enumerate(find_names(split_recipients(get_block(addressee, code)["lines"]))[1:]):
-            others.setdefault(number, {})[code] = name
-    names = [texts if addressee.get("blocks") else texts["en"] for texts in others.values()]
-    return [dict(addressee["names"]), *names]
-
-
 def build_round_context(round_: RoundView) -> dict[str, Any]:
     """Return the template context of every email about a round: sender, letter, addressees and deadline."""
     return {
         "association_names": dict(round_.frame["association"]["names"]),
         "subject": dict(round_.subject),
-        "addressees": list_addressees(round_),
+        "addressees": [round_.recipient_names],
         "round_id": round_.id,
         "campaign_id": round_.campaign_id,
         "letter_id": round_.letter_id,

@@ -59,7 +59,7 @@ def list_correspondence_todos(
 
 def cite_letter(status: CampaignStatus, issue: IssueView) -> LazyMessage | str:
     """Return a letter's reference number, with its recipient unless it is the letter of *status*."""
-    names = issue.editions[0].projection["addressee"]["names"] if issue.editions else None
+    names = issue.recipient_names
     if not names or _is_shown(status, issue):
         return issue.reference
     return msg("%(reference)s to %(name)s", reference=issue.reference, name=multilingual_message(names))

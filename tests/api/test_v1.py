@@ -177,3 +177,11 @@ def test_new_campaign_defaults_to_the_associations_order(api):
     body = {"title": {"en": "Lights"}, "addressee": {"names": {"en": "Harbour Board"}}}
     assert api.post("/api/v1/campaigns", json=body).json["order_rule"] == "category"
     assert api.post("/api/v1/campaigns", json=body | {"order_rule": "gojuon"}).json["order_rule"] == "gojuon"
+
+
+@pytest.mark.variation
+def test_too_many_recipients_get_one_problem(api):
+    addressee = {"names": {"en": "Harbour Board"}, "blocks": {"en": {"lines": ["Harbour Board", ""] * 50}}}
+    response = api.post("/api/v1/campaigns", json={"title": {"en": "Lights"}, "addressee": addressee})
+    assert (response.status_code, len(response.json["problems"])) == (422, 1)
+    assert "A letter can have up to 21 recipients." in response.text

@@ -134,7 +134,7 @@ def test_only_listed_modules_interpolate_unescaped_text_into_regexes() -> None:
     assert matches <= {
         "portal/works/fields/identifier_cleanup.py",  # Interpolates the names of its own schemes.
         "portal/letters/privacy.py",  # Escapes each word first.
-        "portal/drafting/address_fields.py",  # Interpolates its own pattern of job titles.
+        "portal/drafting/name_lines.py",  # Interpolates its own pattern of job titles.
         # These combine constant parts of a pattern.
         "portal/signoffs/corrections/recipient_names.py",
         "portal/lib/name_changes.py",

@@ -10,7 +10,6 @@ from portal.campaigns.recipients import (
 )
 from portal.core.letter.address_blocks import get_block, is_same_address, list_block_lines, list_copies
 from portal.drafting.sent_drafts import omit_addresses
-from portal.signoffs.emails import list_recipients
 from tests.support.campaigns import ADDRESSEE, BLOCKS, FIELDS, with_block
 
 
@@ -26,7 +25,8 @@ def test_blocks_are_normalized_but_keep_ideographic_spaces():
     ("block", "field"),
     [
         ({"lines": ["Line"] * 31}, "block_en"),
-        ({"lines": ["Name", ""] * 22}, "block_en"),
+        ({"lines": ["Name", ""] * 22}, ""),
+        ({"cc": ["Name"] * 21}, ""),
         ({"lines": ["\U0010fffd"]}, "block_en"),
         ({"cc": ["x" * 201]}, "cc_en"),
     ],
@@ -78,10 +78,6 @@ def test_statement_keeps_only_the_copies():
 )
 def test_addresses_are_the_same_only_if_every_shared_language_prints_the_same_lines(other, is_same):
     assert (is_same_address(ADDRESSEE, other), is_same_address(other, ADDRESSEE)) == (is_same, is_same)
-
-
-def test_emails_name_further_recipients_in_each_language():
-    assert list_recipients(ADDRESSEE)[1:] == [{"en": "River Board", "ja": "河川局　御中"}]
 
 
 def test_sent_draft_records_each_languages_readers_but_no_postal_address():

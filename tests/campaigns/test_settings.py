@@ -83,7 +83,6 @@ def test_unprintable_or_oversized_recipient_lists_are_rejected(sqlite_database):
     actor = create_actors().staff
     for key, lines, message in (
         ("cc", ["Minister \U00020000"], "U+20000"),
-        ("cc", ["x"] * 21, "no more than 20 recipients"),
         ("cc", ["x" * 201], "no more than 200 characters"),
     ):
         with pytest.raises(ValidationError) as error:

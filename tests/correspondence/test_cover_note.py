@@ -9,6 +9,7 @@ from portal.correspondence.cover_note import Occasion, build_cover_note
 from portal.correspondence.demand_status import Demand
 from portal.document.blocks import build_sections
 from portal.document.document import Block, BlockKind, Document
+from portal.drafting.recipient_names import name_recipients
 from portal.letters.register.addenda import LetterAddenda, SupporterGroup
 from tests.support.pdf.examples import make_projection
 
@@ -18,7 +19,12 @@ DUE, LATER = date(2027, 2, 15), date(2027, 3, 1)
 
 def write(*deadlines, addenda=SIGNED, language="en", is_further=False, is_copy=False, changes=None):
     record = make_projection(languages=(language,)) | (changes or {"pdf": {}})
-    issue = SimpleNamespace(editions=[SimpleNamespace(projection=record)], is_statement=False)
+    issue = SimpleNamespace(
+        editions=[SimpleNamespace(projection=record)],
+        is_statement=False,
+        short_names={},
+        recipient_names=name_recipients(record["addressee"], {}),
+    )
     demands = [Demand(number, {}, day) for number, day in enumerate(deadlines, 1)]
     occasion = Occasion(is_sent=is_further, is_further=is_further, has_reply=False)
     return build_cover_note(

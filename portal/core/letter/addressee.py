@@ -8,6 +8,9 @@ TEXT_KEYS: Final[tuple[Literal["names", "office", "person"], ...]] = ("names", "
 LIST_KEYS: Final[tuple[Literal["recipients", "cc"], ...]] = ("recipients", "cc")
 """The keys that hold a list of entries, which all languages share."""
 
+type ShortNames = Mapping[str, Mapping[str, str]]
+"""The names that staff chose: by language, then by a recipient's exact lines, joined with line feeds."""
+
 
 class AddressBlock(TypedDict, closed=True):
     """The recipients and copies of one language, as their author wrote them."""

@@ -16,11 +16,12 @@ from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, msg_
 from portal.core.permissions import Permission
 from portal.correspondence import service
 from portal.correspondence.chronology import CaseEvent, Chronology, get_chronology
-from portal.correspondence.citations import cite_recipients, cite_reference
+from portal.correspondence.citations import cite_reference
 from portal.correspondence.dto import Attachment, DeliveryView
 from portal.correspondence.escalation import case_index, mandates, narrative
 from portal.correspondence.escalation.documents import LANGUAGES
 from portal.correspondence.labels import DELIVERY_LABELS, UNKNOWN_OUTCOME_LABEL
+from portal.drafting.recipient_names import name_recipients
 from portal.evidence import service as evidence
 from portal.letters import service as letters
 from portal.letters.bundles import archive
@@ -296,7 +297,8 @@ def _describe_letter(issue: IssueView) -> tuple[LazyMessage, ...]:
     letter = issue.editions[0].projection
     subject = multilingual_message(letter["subject"])
     title = msg("%(subject)s (%(reference)s)", subject=subject, reference=cite_reference(letter))
-    return (title,) if issue.is_statement else (title, msg("To: %(name)s", name=cite_recipients(letter)))
+    names = name_recipients(letter["addressee"], issue.short_names, has_honorifics=False)
+    return (title, msg("To: %(name)s", name=multilingual_message(names))) if names else (title,)
 
 
 def _name_attachments(

@@ -5,17 +5,18 @@ language.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import date
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, msg_plural, multilingual_message
 from portal.core.i18n.stamps import localize_stamp
+from portal.core.letter.addressee import ShortNames
 from portal.core.letter.later_date import get_printed_date
 from portal.core.letter.record import Projection
 from portal.core.letter.statements import is_statement
 from portal.correspondence.chronology import Chronology
-from portal.correspondence.citations import cite_recipients, cite_reference
+from portal.correspondence.citations import cite_reference
 from portal.correspondence.demand_status import Assessment, DemandStatus
 from portal.correspondence.escalation.complaint import quote_complaint
 from portal.correspondence.escalation.narrative import format_day, iter_demand_history, iter_history
@@ -23,6 +24,7 @@ from portal.document.blocks import Heading, build_sections
 from portal.document.document import Block, BlockKind, Document, Section
 from portal.document.inline import escape_inline, to_plain_text
 from portal.drafting.composition.brief import Brief
+from portal.drafting.recipient_names import name_recipients
 from portal.letters.record.supporters import count_supporters
 from portal.letters.register.addenda import LetterAddenda, SignatoryStatus
 
@@ -51,6 +53,7 @@ class EscalationCase:
     brief: Brief | None = None
     letters: Sequence[EscalationCase] = ()
     removed_names: frozenset[str] = frozenset()
+    short_names: ShortNames = field(default_factory=dict)
 
     @property
     def from_template(self) -> bool:
@@ -60,9 +63,10 @@ class EscalationCase:
     @property
     def placeholders(self) -> dict[str, object]:
         """The placeholder values that most messages use."""
+        recipients = name_recipients(self.letter["addressee"], self.short_names, has_honorifics=False)
         return {
             "association": multilingual_message(self.letter["association"]["names"]),
-            "addressee": cite_recipients(self.letter),
+            "addressee": multilingual_message(recipients),
             "subject": multilingual_message(self.letter["subject"]),
             "reference": cite_reference(self.letter),
             "day": format_day(get_printed_date(self.letter), self.letter),

@@ -27,11 +27,11 @@ from portal.correspondence import emails, validators
 from portal.correspondence.models import NegotiationMandate, NegotiationOpinion
 from portal.correspondence.signatories import list_signatory_members
 from portal.correspondence.visibility import may_pursue_case, require_participant
+from portal.drafting.recipient_names import name_recipients
 from portal.identity.people.service import get_people
 from portal.letters.service import list_campaign_issues
 from portal.members.member_merge import list_company_ids, map_merged_ids
 from portal.members.registry.service import roll_members
-from portal.signoffs.emails import list_recipients
 from portal.signoffs.receipts.document import build_actor_evidence, format_evidence_time
 from portal.signoffs.requests.former_signers import require_not_replaced
 from portal.signoffs.requests.grants import declare_for_action
@@ -83,13 +83,13 @@ def get_mandate_time(session: Session, actor: Actor, *, campaign_id: str) -> dat
     return _get_active_mandates(session, campaign_id).get(actor.member_id or "")
 
 
-def list_counterparties(session: Session, campaign_id: str) -> list[Mapping[str, str] | str]:
+def list_counterparties(session: Session, campaign_id: str) -> list[dict[str, str]]:
     """Return the names of all whom a term sheet can address: a mandate covers the case. No access check."""
     issues = list_campaign_issues(session, campaign_id)
-    addressees = [one.editions[0].projection["addressee"] for one in issues if one.is_in_force]
+    names = [one.recipient_names for one in issues if one.is_in_force]
     case = campaigns.load_campaign(session, campaign_id)
-    names = [name for one in addressees or [case.addressee] for name in list_recipients(one) if name]
-    return [name for number, name in enumerate(names) if name not in names[:number]]
+    names = names or [name_recipients(case.addressee, case.short_names)]
+    return [name for number, name in enumerate(names) if name and name not in names[:number]]
 
 
 def set_mandate(

@@ -35,7 +35,9 @@ def build_public_case(page: PublicLetterPage) -> documents.EscalationCase:
     demands = demand_status.compute_demand_statuses(
         demand_status.extract_demands(page.projection), (), date.fromisoformat(page.projection["date"])
     )
-    return documents.EscalationCase(letter=page.projection, addenda=page.addenda, demands=demands)
+    return documents.EscalationCase(
+        letter=page.projection, addenda=page.addenda, demands=demands, short_names=page.issue.short_names
+    )
 
 
 def suggest_press_text(session: Session, page: PublicLetterPage, is_delivered: bool) -> PressText:

@@ -181,7 +181,9 @@ def _load_letter(session: Session, actor: Actor, issue_id: str) -> documents.Esc
     addenda = queries.build_addenda(session, row, "public", unpublished_ids=ids) if ids else page.addenda
     draft = load_letter(session, page.issue.letter_id)
     brief = brief_from_json(draft.brief) if draft.from_template else None
-    return documents.EscalationCase(letter=page.projection, addenda=addenda, demands=(), brief=brief)
+    return documents.EscalationCase(
+        letter=page.projection, addenda=addenda, demands=(), brief=brief, short_names=page.issue.short_names
+    )
 
 
 def _omit_withheld(

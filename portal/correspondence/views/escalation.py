@@ -49,9 +49,7 @@ def steps(campaign_id: str) -> ResponseReturnValue:
         "correspondence/steps.html",
         campaign=campaign,
         last=last,
-        recipients={
-            entry.issue.id: entry.issue.editions[0].projection["addressee"]["names"] for entry in latest
-        },
+        recipients={entry.issue.id: entry.issue.recipient_names for entry in latest},
         why=suggest_escalation_steps(campaign.stage, demands),
         demands=demands,
         unshared=view.unshared_responses,

@@ -13,7 +13,7 @@ from wtforms.validators import DataRequired, InputRequired, Length, Optional, St
 from wtforms.widgets import HiddenInput
 
 from portal import db
-from portal.campaigns.service import list_campaigns
+from portal.campaigns.service import CampaignView, list_campaigns
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.dates import format_day, to_local_time
@@ -45,6 +45,7 @@ from portal.drafting.imports.service import list_losses, list_source_lines, set_
 from portal.drafting.imports.staged_pdf import discard_staged_pdf, find_cleaned_pdf, stage_cleaned_pdf
 from portal.drafting.imports.translations import add_translation, list_translated_names
 from portal.drafting.prosemirror import EditorMode
+from portal.drafting.recipient_names import name_recipients
 from portal.members.registry.service import association_uses_japanese
 from portal.web.context import current_language
 from portal.web.hooks import get_hooks
@@ -84,12 +85,14 @@ def list_language_choices(current: Iterable[str] = ()) -> list[tuple[str, str]]:
     return sorted(((code, get_localized_language_name(code)) for code in codes), key=lambda choice: choice[1])
 
 
-def _label_copy(letter: search.LetterTitle, recipient: Mapping[str, str]) -> str:
+def _label_copy(letter: search.LetterTitle, campaign: CampaignView) -> str:
     language, style = current_language(), get_date_style()
     day = letter.dated_at and max(to_local_time(letter.dated_at, style).date(), letter.later_date)
     parts = (
         get_localized_text(letter.title, language),
-        get_localized_text(letter.addressee["names"] if letter.addressee else recipient, language),
+        get_localized_text(
+            name_recipients(letter.addressee or campaign.addressee, campaign.short_names), language
+        ),
         format_day(day, style) if day else "",
         "" if letter.revision else msg("Draft").render(language),
     )
@@ -219,9 +222,9 @@ class NewLetterForm(LetterFileForm):
 
     def offer_copies(self, actor: Actor) -> None:
         """List the letters that can be copied, and remove the option if there are none."""
-        recipients = {view.id: view.addressee["names"] for view in db.read(list_campaigns, actor)}
+        cases = {view.id: view for view in db.read(list_campaigns, actor)}
         self.copy.choices = [
-            (letter.id, _label_copy(letter, recipients.get(letter.campaign_id, {})))
+            (letter.id, _label_copy(letter, cases[letter.campaign_id]))
             for letter in db.read(search.list_letter_titles, actor)
             if not (letter.abandoned or letter.is_supplement)
         ]

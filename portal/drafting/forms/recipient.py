@@ -10,6 +10,7 @@ from wtforms.validators import Length
 
 from portal.campaigns import service as campaigns
 from portal.campaigns.forms import MergingForm
+from portal.campaigns.short_names import save_short_names
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
@@ -23,15 +24,17 @@ from portal.drafting.address_edits import (
     save_addressee,
 )
 from portal.drafting.imports.reader import ImportedLetter
+from portal.drafting.recipient_names import apply_chosen_names, suggest_names
 from portal.drafting.service import LetterView
 from portal.web.jinja.filters import get_localized_language_name
 
 
 def add_boxes(form_class: type[EditorRecipientForm], language: str) -> None:
-    """Give the form the text boxes for one language's address block and copies."""
+    """Give the form the text boxes for one language's address block, short names and copies."""
     name = get_localized_language_name(language)
     labels = {
         f"block_{language}": _("Recipient in %(language)s", language=name),
+        f"short_{language}": _("Short name in %(language)s", language=name),
         f"cc_{language}": _("Copies in %(language)s (optional)", language=name),
     }
     for key, label in labels.items():
@@ -44,9 +47,16 @@ class EditorRecipientForm(MergingForm):
 
     letter_languages: Sequence[str] = ()
 
-    def show_recipient(self, addressee: Addressee) -> None:
-        """Fill in the stored addressee."""
-        values = format_boxes(addressee, self.letter_languages)
+    def _format_stored(self, campaign: campaigns.CampaignView) -> dict[str, str]:
+        values = format_boxes(campaign.addressee, self.letter_languages)
+        for code in self.letter_languages:
+            names = apply_chosen_names(suggest_names(campaign.addressee, code), campaign.short_names, code)
+            values[f"short_{code}"] = "\n".join(names)
+        return values
+
+    def show_recipient(self, campaign: campaigns.CampaignView) -> None:
+        """Fill in the stored addressee and its short names."""
+        values = self._format_stored(campaign)
         self.remember_stored(values)
         for name, value in values.items():
             self[name].data = value
@@ -80,7 +90,7 @@ class EditorRecipientForm(MergingForm):
             return
         campaigns.lock_campaign(session, letter.campaign_id)
         campaign = campaigns.get_campaign(session, actor, letter.campaign_id)
-        stored = format_boxes(campaign.addressee, self.letter_languages)
+        stored = self._format_stored(campaign)
         self._merge_addresses(stored)
         self.merge_stored(stored)
         blocks = {
@@ -93,6 +103,19 @@ class EditorRecipientForm(MergingForm):
         answer = self.same_recipient_answer
         addressee = change_blocks(campaign.addressee, blocks, is_same_recipient=answer)
         save_addressee(session, actor, campaign, addressee, is_same_recipient=answer)
+        for code in self.letter_languages:
+            if f"short_{code}" in self.list_edited_fields():
+                names = self._read_short_names(addressee, code, stored[f"short_{code}"].split("\n"))
+                save_short_names(session, actor, campaign_id=campaign.id, language=code, names=names)
+
+    def _read_short_names(self, addressee: Addressee, language: str, shown: Sequence[str]) -> dict[str, str]:
+        """Pair the newly typed names with the recipients. A *shown* one may be a former recipient's."""
+        keys, field = list(suggest_names(addressee, language)), self[f"short_{language}"]
+        typed = parse_block(None, field.data)["cc"] or [""] * len(keys)
+        if len(typed) != len(keys):
+            message = msg("Enter one line for each recipient, or leave this empty.")
+            raise ValidationError([FieldError(field.name, message)])
+        return {key: name for key, name in zip(keys, typed, strict=True) if name not in shown}
 
     def _merge_addresses(self, stored: Mapping[str, str]) -> None:
         """Add other users' changes to other lines. Copies are autosaved, which must never merge."""

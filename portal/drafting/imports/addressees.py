@@ -11,12 +11,13 @@ from portal.core.errors import ValidationError
 from portal.core.i18n.salutations import strip_honorific
 from portal.core.letter.address_blocks import join_recipients
 from portal.core.letter.addressee import AddressBlock, Addressee
-from portal.drafting.address_fields import derive_addressee, has_honorific
+from portal.drafting.address_fields import derive_addressee
 from portal.drafting.imports.assembly import list_address_lines
 from portal.drafting.imports.conventions import ADDRESSED, JOB_TITLE, count_lowercase_words, is_sentence
 from portal.drafting.imports.letterhead import NO_LETTERHEAD, Letterhead, names_association
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.reader import ImportedLetter, import_text
+from portal.drafting.name_lines import has_honorific, is_company
 
 _MAX_ADDRESS: Final = 1_000
 """Maximum length of the address that is suggested for a PDF, in characters."""
@@ -47,13 +48,16 @@ def _find_starts(lines: Sequence[str]) -> Sequence[int]:
     """Return the index at which each further recipient starts, as far as the lines alone show it.
 
     A Japanese address ends with an honorific. Otherwise the next address starts where the first one's title,
-    such as "The Honorable", is repeated. If every line is a name with a title, each is an address.
+    such as "The Honorable", is repeated. If every line is a company, or a name with a title, each is an
+    address.
     """
     if ends := [number for number, line in enumerate(lines, 1) if has_honorific(line)]:
         return ends[:-1]
     titles = [match[0] if (match := ADDRESSED.match(line)) else "" for line in lines]
-    if all(titles) or all(
-        JOB_TITLE.search(line.partition(", ")[2]) and not JOB_TITLE.match(line) for line in lines
+    if (
+        all(titles)
+        or all(map(is_company, lines))
+        or all(JOB_TITLE.search(line.partition(", ")[2]) and not JOB_TITLE.match(line) for line in lines)
     ):
         return range(1, len(lines))
     return [number for number, title in enumerate(titles) if number and title and title == titles[0]]

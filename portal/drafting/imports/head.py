@@ -18,8 +18,8 @@ from portal.drafting.imports.languages import detect_language
 from portal.drafting.imports.parts import Part, match_part
 from portal.drafting.imports.passages import Alignment, Passage
 
-MAX_HEAD: Final = 120
-"""Maximum number of passages above the body."""
+MAX_HEAD: Final = 400
+"""Maximum number of passages above the body. An address block of fifty recipients must fit."""
 
 _DOCKET_NUMBER: Final = re.compile(r"[A-Z]{2}[-–]\d")
 _MONTH_NAME: Final = (

@@ -24,11 +24,13 @@ from portal.document.numbering import Numbering, number_text
 from portal.drafting.composition.composer import format_deadline
 from portal.drafting.discussion.comments import ThreadView
 from portal.drafting.discussion.proposal_queries import ProposalView
+from portal.drafting.recipient_names import name_recipients
 
 bp = Blueprint("drafting", __name__)
 # These are used by every page that shows a letter's text.
 bp.add_app_template_filter(parse_inline, "runs")
 bp.add_app_template_filter(to_plain_text, "plain_text")
+bp.add_app_template_filter(name_recipients, "recipient_names")
 bp.add_app_template_filter(nest_blocks, "nest_blocks")
 bp.add_app_template_filter(section_from_json, "as_section")
 bp.add_app_template_filter(split_at_coalition, "split_at_coalition")

@@ -46,6 +46,7 @@ from portal.drafting.imports.spacing import join_recipient_lines
 from portal.drafting.imports.translations import match_demands, match_languages
 from portal.drafting.imports.typed_lists import read_typed_lists
 from portal.drafting.prosemirror import sections_to_json
+from portal.drafting.recipient_names import name_recipients
 from portal.drafting.service import LetterView
 from portal.drafting.views.base import bp
 from portal.drafting.views.docx import send_word_file
@@ -143,7 +144,8 @@ def _edit_text(
     copy = db.read(working_copy.get_working_copy, actor, letter_id=view.id)
     context = _DEFAULT_CONTEXT | context
     context |= {"copy": copy, "other_editors": other_editors, "is_autosave": is_autosave_request()}
-    context["recipient_names"] = db.fetch(load_campaign, view.campaign_id).addressee["names"]
+    campaign = db.fetch(load_campaign, view.campaign_id)
+    context["recipient_names"] = name_recipients(campaign.addressee, campaign.short_names)
     context["conflicts"] = {
         code: [merge.diff_sources(*pair) for pair in pairs]
         for code, pairs in context.get("conflicts", {}).items()
@@ -216,7 +218,7 @@ def _load_into_form(view: LetterView, form: Any) -> dict[str, Any]:
         _set_base_version(form, text)
     campaign = db.fetch(load_campaign, view.campaign_id)
     if current_actor().may(Permission.campaign_edit) and not campaign.is_statement:
-        form.show_recipient(campaign.addressee)
+        form.show_recipient(campaign)
     return {"problems": _find_publish_errors(view.id), "notices": list_import_notices(view)}
 
 
@@ -434,7 +436,7 @@ def _save_edited(actor: Actor, view: LetterView, form: Any) -> None:
 
     saved = db.run(save, actor)
     if form.list_edited_fields():
-        form.show_recipient(db.fetch(load_campaign, view.campaign_id).addressee)
+        form.show_recipient(db.fetch(load_campaign, view.campaign_id))
     for code in texts:
         _set_base_version(form, saved[code])
 

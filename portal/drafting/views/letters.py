@@ -9,6 +9,7 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.sharing import is_withheld
+from portal.campaigns.short_names import load_short_names
 from portal.campaigns.views import filter_shared
 from portal.core.actor import Actor
 from portal.core.i18n.default_reasons import translate_default_reason
@@ -18,6 +19,7 @@ from portal.document.redline import RedlineGroup, group_redline_rows
 from portal.drafting import service
 from portal.drafting.discussion.proposal_queries import count_open_by_passage
 from portal.drafting.readdressing import get_letter_addressee
+from portal.drafting.recipient_names import name_recipients
 from portal.drafting.service import RevisionView, order_languages
 from portal.drafting.views.base import bp, is_letter_numbered
 from portal.drafting.views.hooks import issue_hook, signed_revision_hook
@@ -80,11 +82,12 @@ def revision(revision_id: str) -> ResponseReturnValue:
     actor = current_actor()
     view = db.read(service.get_revision, actor, revision_id=revision_id)
     letter_view = db.read(service.get_letter, actor, letter_id=view.letter_id)
+    addressee = db.fetch(get_letter_addressee, letter_view)
     return render_template(
         "drafting/revision.html",
         revision=view,
         letter=letter_view,
-        addressee=db.fetch(get_letter_addressee, letter_view),
+        recipients=name_recipients(addressee, db.fetch(load_short_names, letter_view.campaign_id)),
         codes=order_languages(view.document.languages, current_language()),
         open_counts=db.read(count_open_by_passage, actor, revision_id=revision_id),
         numbered=is_letter_numbered(view.letter_id),

@@ -91,7 +91,7 @@ def _iter_officer_tasks(session: Session, actor: Actor, seat_id: str | None) -> 
                     task.label,
                     _build_url(task.endpoint, {**task.values, COMPANY_PARAMETER: ""}),
                     seat_id=seat_id,
-                    recipient=row.status.campaign.addressee["names"],
+                    recipient=row.recipient,
                 )
 
 

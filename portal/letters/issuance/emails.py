@@ -4,6 +4,7 @@ from collections.abc import Iterable
 
 from sqlalchemy.orm import Session
 
+from portal.campaigns.short_names import load_short_names
 from portal.core.actor import Actor
 from portal.core.permissions import POLICY, Permission, Role
 from portal.drafting.service import load_letter
@@ -42,6 +43,7 @@ def notify_issued(session: Session, actor: Actor, issue: Issue, editions: Iterab
     current_ids = list_signatory_ids(session, issue)
     merged_ids = include_merge_targets(session, current_ids)
     is_open = is_link_open(session, issue.letter_id)
+    chosen = load_short_names(session, issue.campaign_id)
     supporters = get_roll(session, issue.round_id, supporters=True) if is_open else ()
     left_out_ids = {line.member_id for line in supporters} - signatory_ids
     approver_ids = _list_last_approvers(session, issue) - signatory_ids
@@ -62,7 +64,7 @@ def notify_issued(session: Session, actor: Actor, issue: Issue, editions: Iterab
         if is_withheld and member_id not in left_out_ids and member_id not in approver_ids:
             continue
         context = {
-            **build_letter_context(issue, recipient),
+            **build_letter_context(issue, chosen, recipient),
             "edition": "" if is_withheld else edition,
             "is_confidential": is_confidential(views[edition].projection),
             "is_withheld": is_withheld,

@@ -5,9 +5,12 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
+from portal.campaigns.short_names import load_short_names
 from portal.core.actor import Actor
 from portal.core.ids import new_id
+from portal.core.letter.addressee import ShortNames
 from portal.core.permissions import Role
+from portal.drafting.recipient_names import name_recipients
 from portal.identity.people.email_addresses import address_key
 from portal.letters.models import Issue
 from portal.letters.record.supporters import list_all_named
@@ -16,7 +19,7 @@ from portal.members.dto import Recipient
 from portal.members.registry.service import include_merge_targets
 from portal.members.seats.service import list_active_seats
 from portal.signoffs import tally
-from portal.signoffs.emails import list_recipients, notify_staff
+from portal.signoffs.emails import notify_staff
 from portal.signoffs.requests.recipients import RequestedSigner, list_round_recipients
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.service import get_round_unchecked
@@ -38,13 +41,13 @@ def iter_recipients(session: Session, round_id: str) -> Iterator[tuple[str | Non
             yield member_id, recipient
 
 
-def build_letter_context(issue: Issue, recipient: Recipient) -> dict[str, Any]:
+def build_letter_context(issue: Issue, chosen: ShortNames, recipient: Recipient) -> dict[str, Any]:
     """Return the template context that all emails about an issued letter share."""
     return {
         "reference": issue.reference,
         "issue_id": issue.id,
         "subject": issue.record["subject"],
-        "addressees": list_recipients(issue.record["addressee"]),
+        "addressees": [name_recipients(issue.record["addressee"], chosen)],
         "member": dict(recipient.member_names),
         "reader": recipient.person_name,
         "by_link": isinstance(recipient, RequestedSigner),
@@ -69,12 +72,13 @@ def notify_status_change(
         for member_id, recipient in iter_recipients(session, round_id)
         if issue.ended_at or member_id not in withdrawn_ids[round_id]
     }
+    chosen = load_short_names(session, issue.campaign_id)
     emails = (
         CompanyEmail(
             f"{template}:{issue.id}:{recipient.id}",
             recipient,
             {
-                **build_letter_context(issue, recipient),
+                **build_letter_context(issue, chosen, recipient),
                 "reason": issue.end_reason,
                 "successor": issue.successor,
                 "original": issue.record.get("supplements", {}).get("reference"),

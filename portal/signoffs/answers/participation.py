@@ -23,7 +23,7 @@ from portal.drafting.visibility import Audience
 from portal.evidence.service import load_exhibits
 from portal.identity.login.emailed_codes import CODE_LIFETIME
 from portal.members.registry.service import get_association
-from portal.signoffs import emails, tally
+from portal.signoffs import tally
 from portal.signoffs.answers.exhibits import ListedExhibit, as_link_reader, list_letter_exhibits
 from portal.signoffs.answers.history import find_last_approved_revision
 from portal.signoffs.answers.unseen_changes import (
@@ -247,7 +247,7 @@ class DraftPage:
     revision: drafting.RevisionView
     request: LinkView | SignatureRequestView | None
     sender: Mapping[str, str]
-    recipients: list[dict[str, str] | str]
+    recipients: dict[str, str]
     is_numbered: bool
     is_open: bool
     has_joined: bool = False
@@ -295,9 +295,7 @@ def _build_draft_page(
         revision=drafting.load_revision(session, stage.revision_id),
         request=request,
         sender=get_association(session).names,
-        recipients=emails.list_recipients(
-            stage.round.frame["addressee"] if stage.round else campaign.addressee
-        ),
+        recipients=stage.name_recipients(session),
         is_numbered=campaign.letter_options.numbered,
         is_open=stage.is_open(actor.at),
         exhibits=_list_stage_exhibits(session, actor, stage),

@@ -9,8 +9,8 @@ from portal.core.i18n.salutations import strip_honorific
 from portal.core.letter.address_blocks import get_block, list_block_languages, split_recipients
 from portal.core.letter.addressee import TEXT_KEYS, Addressee
 from portal.core.letter.recipient_lines import list_recipient_blocks
-from portal.drafting.address_fields import PUBLIC_BODY
 from portal.drafting.imports.conventions import ADDRESSED, JOB_TITLE, ORGANIZATION
+from portal.drafting.name_lines import PUBLIC_BODY
 from portal.lib.name_changes import POST_NOMINAL, NameChange, compare_spellings, split_name
 
 _OTHER_TITLE: Final = re.compile(

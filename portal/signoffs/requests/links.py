@@ -13,7 +13,6 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, is_mailbox_session
 from portal.core.assurance import Assurance
 from portal.core.errors import NotFound
@@ -35,7 +34,7 @@ from portal.members.registry.membership import is_former_member, list_former_ids
 from portal.members.registry.service import get_association
 from portal.members.seats.service import list_person_seats
 from portal.notifications import outbox
-from portal.signoffs import emails, tally
+from portal.signoffs import tally
 from portal.signoffs.models import RollEntry
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.requests import case, tokens
@@ -453,17 +452,13 @@ def queue_request_emails(
 
 def _describe_stage(session: Session, stage: Stage, purpose: Purpose) -> dict[str, Any]:
     """Return the part of a request email's context that is the same for every company."""
-    if stage.round:
-        association, addressee = stage.round.frame["association"]["names"], stage.round.frame["addressee"]
-    else:
-        association = get_association(session).names
-        addressee = campaigns.load_campaign(session, stage.campaign_id).addressee
+    association = stage.round.frame["association"]["names"] if stage.round else get_association(session).names
     is_revised = purpose in {Purpose.revised, Purpose.sign_again} and not stage.for_supporter
     is_repeated = purpose in {Purpose.sign_again, Purpose.details_changed}
     changed = list_parts_changed_earlier(session, stage.round) if is_repeated and stage.round else []
     return {
         "association": dict(association),
-        "addressees": emails.list_recipients(addressee),
+        "addressees": [stage.name_recipients(session)],
         "letter_id": stage.letter_id,
         "subject": dict(stage.subject),
         "collects_works": stage.collects_works,

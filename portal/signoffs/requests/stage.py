@@ -16,6 +16,7 @@ from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting import service as drafting
+from portal.drafting.recipient_names import name_recipients
 from portal.drafting.sent_drafts import map_last_drafts
 from portal.members.member_merge import get_company_id
 from portal.members.registry.membership import is_former_member
@@ -67,6 +68,13 @@ class Stage:
     def is_open(self, at: datetime) -> bool:
         """Return True if the company can still answer, comment or upload its works list."""
         return self.round.accepts_answers(at) if self.round else self.takes_comments
+
+    def name_recipients(self, session: Session) -> dict[str, str]:
+        """Return the names of the round's recipients or, for a draft, the case's."""
+        if self.round:
+            return self.round.recipient_names
+        campaign = campaigns.load_campaign(session, self.campaign_id)
+        return name_recipients(campaign.addressee, campaign.short_names)
 
 
 def get_request_stage(session: Session, row: SignatureRequest) -> Stage:

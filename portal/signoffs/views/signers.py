@@ -11,7 +11,6 @@ from wtforms.validators import InputRequired, Length
 from wtforms.widgets import CheckboxInput
 
 from portal import db
-from portal.campaigns.service import load_campaign
 from portal.core.errors import Conflict, PortalError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission, Role
@@ -191,13 +190,8 @@ def send_link(letter_id: str, member_id: str) -> ResponseReturnValue:
 
 
 def describe_case(stage: Stage, language: str) -> str:
-    """Return the subject and the recipient, which tells copies of a letter apart."""
-    addressee = (
-        stage.round.frame["addressee"]
-        if stage.round
-        else db.fetch(load_campaign, stage.campaign_id).addressee
-    )
-    names = addressee["names"]
+    """Return the subject and the recipients, which tell copies of a letter apart."""
+    names = db.fetch(stage.name_recipients)
     return " · ".join(get_localized_text(texts, language) for texts in (stage.subject, names) if texts)
 
 

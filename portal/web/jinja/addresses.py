@@ -34,16 +34,7 @@ def _format_versions(
     return Markup("<br>").join(parts)
 
 
-def _list_further_recipients(addressee: Addressee) -> list[str]:
-    """Return each recipient after the first on one line, in the page's language if the letter has it."""
-    codes = address_blocks.list_block_languages(addressee)
-    versions = {code: address_blocks.list_further_recipients(addressee, code) for code in codes or ["en"]}
-    others = max(versions.get(current_language(), []), *versions.values(), key=len)
-    return list(map(", ".join, others))
-
-
 ADDRESS_FILTERS: Final = {
     "address_block": partial(_format_versions, address_blocks.list_block_lines),
     "copies": partial(_format_versions, address_blocks.list_copies),
-    "further_recipients": _list_further_recipients,
 }
