@@ -108,3 +108,18 @@ def test_draft_does_not_call_a_demand_unanswered_if_staff_gave_it_no_outcome(iss
     text = draft(issued, "regulator")
     assert "Response to" in text
     assert "no answer" not in text
+
+
+@pytest.mark.variation
+def test_staff_can_keep_a_passage_and_then_an_unsearchable_file(app_and_letter):
+    app, issued = app_and_letter
+    staff = client_of(app, issued.scenario.staff)
+    file = Attachment("reply.docx", issued.installation.files.put(b"\xff"))
+    reply = {"from_text": "Counsel", "summary": "About Company 1, Inc.", "assessed": {}, "file": file}
+    key = issued.run(service.record_response, received_at=AT, **reply).id
+    question = click(staff, staff.get(f"/responses/{key}/share"), "Keep and share", is_file_shared="y")
+    # A browser sends the earlier answer's hidden field as well as the button, which has the same name.
+    kept = lxml.html.fromstring(question.text).xpath("//input[@name='keep_passages']/@value")
+    kept += lxml.html.fromstring(question.text).xpath("//button[.='Keep and continue']/@value")
+    click(staff, question, "Keep and continue", keep_passages=kept)
+    assert db.read(service.get_response, issued.member(0), response_id=key).file == file
