@@ -317,7 +317,7 @@ BODIES: Mapping[str, BodySource] = {
     "v1.access_token": {}, "v1.verify": {},
     "api.webhooks": {"url": "https://hooks.example/other", "kinds": ""},
     "campaigns.answer": {"answer": "join"},
-    "campaigns.edit": _CAMPAIGN | {"collects_works": "y"},
+    "campaigns.edit": _CAMPAIGN | {"collects_works": "y", "is_same_recipient": "yes"},
     "campaigns.invite": lambda world: {"members": world.things["elsewhere"]["member_id"]},
     "campaigns.stage": {"stage": "letter"},
     "correspondence.answer": {"answer": "Thank you."},
