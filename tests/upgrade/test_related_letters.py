@@ -5,7 +5,7 @@ import json
 import pytest
 
 from tests.support.client import CODE_PATTERN, Browser
-from tests.upgrade.steps import approve, issue_round
+from tests.upgrade.steps import approve, issue_round, sign_in
 
 pytestmark = pytest.mark.parametrize("baseline", ["5f68b2dd"], indirect=True)
 
@@ -54,3 +54,13 @@ def test_waiting_upload_keeps_its_answer_to_withhold_a_work(upgraded_app, baseli
     browser.open(f"/campaigns/{case['campaign']}/works/preview")
     assert case["upload"]["listed"] in browser.text
     assert browser.html.xpath("//*[@value='withhold'][@checked or @selected]")
+
+
+@pytest.mark.variation
+def test_correspondence_names_each_letters_recipients(upgraded_app, baseline):
+    staff, cases = sign_in(upgraded_app, baseline, "staff"), baseline.manifest["cases"]
+    text = staff.open(f"/campaigns/{cases['several_recipients']['company']['campaign']}/correspondence").text
+    assert "To: Nimbus AI, Inc." in text
+    assert "To: Ministry of Culture" in text
+    text = staff.open(f"/campaigns/{cases['joint']['campaign']}/correspondence").text
+    assert "To: Nimbus AI, Inc. and Vega Robotics Ltd" in text
