@@ -203,6 +203,7 @@ on that content.
 | Shared works | A match with a public entry, once staff ask or decide | Which members list it |
 | An issued letter | The public edition: signatories at once, those that declined once it is published, \
 and others once it is delivered or published. \
+A late signer gets the current copy instead of an unpublished letter that shows something withheld since. \
 Named signatories also get the recipient edition if the association's settings allow it | \
 Both editions and the full record |
 | A delivery | By default, its channel and dates. A proof only if staff share that file | \

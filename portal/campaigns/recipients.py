@@ -6,12 +6,9 @@ from typing import Final
 from portal.campaigns.address_blocks import normalize_blocks, update_blocks
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import msg
-from portal.core.i18n.salutations import strip_honorific
 from portal.core.letter.address_blocks import split_recipients
 from portal.core.letter.addressee import LIST_KEYS, Addressee, FurtherRecipients
 from portal.core.letter.recipient_lines import get_recipient_lines, list_recipient_blocks
-from portal.lib.company_names import get_legal_key, strip_legal_form
-from portal.lib.name_changes import NameChange, compare_spellings
 from portal.members.registry.printing import check_address, check_printable
 
 _DETAILS: Final = ("office", "person", "email")
@@ -82,37 +79,6 @@ def normalize_addressee(addressee: Addressee, previous: Addressee | None = None)
     if previous and blocks and blocks == stored:
         blocks = update_blocks(result, previous)
     return {**result, "blocks": blocks} if blocks else result
-
-
-def _list_names(addressee: Addressee) -> list[str]:
-    """Return the main recipient's names. If a block does not print its name, its own lines count instead."""
-    names = {code: name for code, name in addressee["names"].items() if name}
-    for code, block in addressee.get("blocks", {}).items():
-        for lines in split_recipients(block["lines"])[:1]:
-            text = _remove_spaces("".join(lines))
-            if code in names and _remove_spaces(strip_honorific(names[code])) not in text:
-                names[code] = " ".join(lines)
-    return list(names.values())
-
-
-def is_same_organization(one: Addressee, other: Addressee) -> bool:
-    """Return whether two addressees have the same names, apart from a translation that only one has."""
-    first, second = (set(map(get_legal_key, _list_names(each))) for each in (one, other))
-    return bool(first and second) and (first <= second or second <= first)
-
-
-def is_same_or_respelled(one: Addressee, other: Addressee) -> bool:
-    """Like `is_same_organization`, but allow for a corrected spelling or legal form. Statements match."""
-    first, second = _list_names(one), _list_names(other)
-    return bool(first) == bool(second) and any(
-        all(any(_is_respelled(name, each) for each in others) for name in names)
-        for names, others in ((first, second), (second, first))
-    )
-
-
-def _is_respelled(old: str, new: str) -> bool:
-    pairs = ((old, new), (strip_legal_form(old) or old, strip_legal_form(new) or new))
-    return any(compare_spellings(*pair) is not NameChange.other for pair in pairs)
 
 
 def remove_recipients(addressee: Addressee) -> Addressee:

@@ -81,12 +81,25 @@ class SecretSearch:
         own_ids = list_company_ids(self.session, member_id) if found and member_id else ()
         return [mention for mention in found if mention.term.owner_ids.isdisjoint(own_ids)]
 
+    def list_owner_ids(self) -> list[str]:
+        """Return the companies that have a secret from the reader."""
+        secret, public = list_terms(self.session, self.campaign_id, edition=self._edition)
+        shown = {fold(term.text) for term in public}
+        inherited = list_inherited_terms(self.session, self.campaign_id)
+        terms = (*secret, *(term for term in inherited if fold(term.text) not in shown))
+        own_ids = list_company_ids(self.session, self.reader.member_id) if self.reader.member_id else ()
+        return sorted({owner_id for term in terms for owner_id in term.owner_ids}.difference(own_ids))
+
+    @property
+    def _edition(self) -> str:
+        """With several recipients, a company may have agreed to be named only to another one."""
+        if self.reader != RECIPIENT or self.session.get_one(Campaign, self.campaign_id).former_recipients:
+            return "public"
+        return "addressee"
+
     @cached_property
     def _indexes(self) -> list[TermIndex]:
-        session, campaign_id = self.session, self.campaign_id
-        # With several recipients, a company may have agreed to be named only to another one.
-        is_trusted = self.reader == RECIPIENT and not session.get_one(Campaign, campaign_id).former_recipients
-        edition = "addressee" if is_trusted else "public"
+        session, campaign_id, edition = self.session, self.campaign_id, self._edition
         secret, public = list_terms(session, campaign_id, edition=edition, is_exhibit=self.is_exhibit)
         if not (self.can_omit or self.is_exhibit):
             secret += list_inherited_terms(session, campaign_id)

@@ -25,7 +25,6 @@ from portal.campaigns.secrets import (
     Reader,
     SecretSearch,
     find_secrets,
-    list_inherited_terms,
     list_terms,
 )
 from portal.core.actor import Actor
@@ -35,8 +34,6 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.jobs.queue import enqueue_job
 from portal.lib.mentions import Mention, TermIndex
-from portal.lib.title_keys import fold
-from portal.members.member_merge import list_company_ids
 from portal.members.registry.service import roll_members
 
 EVERY_TEXT: Final = "\0all"
@@ -85,24 +82,11 @@ def require_shareable(
     values = [*texts.items(), *((file.field, f"{file.name}\n{file.text or ''}") for file in files)]
     found = [(value, problem) for field, value in values for problem in _find_problems(search, field, value)]
     unread = [file for file in files if not file.is_searchable]
-    if unread and (owners := _list_secret_owners(search)):
+    if unread and (owners := tuple(one.names for one in roll_members(session, search.list_owner_ids()))):
         found += [(file.name, _build_file_problem(file, owners)) for file in unread]
     _require_kept(search, actor, found)
     if actor and reader == MEMBERS:  # An earlier text with the same words may be hidden.
         unhide(session, campaign_id, [text.strip() for text in list_strings(texts)])
-
-
-def _list_secret_owners(search: SecretSearch) -> tuple[Mapping[str, str], ...]:
-    """Return the names of the companies that have a secret from the search's reader."""
-    session, campaign_id, reader = search.session, search.campaign_id, search.reader
-    secret, public = list_terms(
-        session, campaign_id, edition="addressee" if reader == RECIPIENT else "public"
-    )
-    shown = {fold(term.text) for term in public}
-    inherited = (term for term in list_inherited_terms(session, campaign_id) if fold(term.text) not in shown)
-    owner_ids = {owner_id for term in (*secret, *inherited) for owner_id in term.owner_ids}
-    own_ids = list_company_ids(session, reader.member_id) if reader.member_id else ()
-    return tuple(owner.names for owner in roll_members(session, sorted(owner_ids.difference(own_ids))))
 
 
 def _build_file_problem(file: SharedFile, owners: tuple[Mapping[str, str], ...]) -> PassageError:

@@ -19,7 +19,7 @@ from portal.correspondence.demand_status import (
     Mention,
     compute_demand_statuses,
 )
-from portal.correspondence.dto import CorrespondenceView, ResponseView, has_same_recipient
+from portal.correspondence.dto import CorrespondenceView, ResponseView
 from portal.document.quantities import replace_date
 
 
@@ -56,7 +56,7 @@ def _repeats(mention: Mention, earlier: Mention, links: Mapping[str, str]) -> bo
     old = earlier.demand.text.get(language, "")
     renewed = replace_date(old, earlier.demand.deadline, mention.demand.deadline)
     is_same = bool(wording) and wording in (old.split(), renewed.split())
-    return follows and is_same and has_same_recipient(mention.issue, earlier.issue)
+    return follows and is_same and mention.issue.recipient_group == earlier.issue.recipient_group
 
 
 def compute_case_status(

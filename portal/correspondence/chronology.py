@@ -20,7 +20,7 @@ from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, msg, multilingual_message
 from portal.correspondence import service, signatory_email
 from portal.correspondence.demand_status import Assessment
-from portal.correspondence.dto import Attachment, CorrespondenceView, IssueCorrespondence, has_same_recipient
+from portal.correspondence.dto import Attachment, CorrespondenceView, IssueCorrespondence
 from portal.correspondence.inquiries import get_inquiry_exhibits
 from portal.correspondence.labels import ASSESSMENT_LABELS, CHANNEL_LABELS, FAILURE_REASONS, describe_edition
 from portal.correspondence.models import CaseNote, NegotiationMandate
@@ -80,11 +80,8 @@ class Chronology:
         """The newest letter in force to each recipient, oldest first. If none is, the last that was."""
         sent = [one for one in self.view.issues if not (one.issue.supplements or one.issue.is_statement)]
         sent = [one for one in sent if one.issue.is_in_force] or sent[-1:]
-        return [
-            letter
-            for position, letter in enumerate(sent, 1)
-            if not any(has_same_recipient(letter.issue, later.issue) for later in sent[position:])
-        ]
+        newest = {one.issue.recipient_group: one for one in sent}
+        return [one for one in sent if newest[one.issue.recipient_group] is one]
 
     def is_overdue(self, issue: IssueView) -> bool:
         """Return whether a letter's recipient is late in answering.
@@ -93,7 +90,7 @@ class Chronology:
         """
         due = {event.issue.id for event in self.events if event.kind == "deadline" and event.issue}
         overdue = (mention for status in self.view.demands if status.overdue for mention in status.mentions)
-        return issue.id in due and any(has_same_recipient(mention.issue, issue) for mention in overdue)
+        return issue.id in due and any(one.issue.recipient_group == issue.recipient_group for one in overdue)
 
     @property
     def external_events(self) -> list[CaseEvent]:

@@ -4,7 +4,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from portal.campaigns.recipients import is_same_or_respelled
 from portal.core.actor import Actor
 from portal.correspondence.demand_status import Assessment, DemandStatus
 from portal.correspondence.edition_files import has_unsealed_copy
@@ -83,11 +82,6 @@ class DeliveryView:
     def email_key(self) -> tuple[datetime, str, str | None]:
         """What the deliveries of a letter and its supplements share if they went in one email."""
         return self.prepared_at, self.to_text, self.subject
-
-
-def has_same_recipient(one: IssueView, other: IssueView) -> bool:
-    """Return whether two sealed letters are to one organization, allowing for a corrected spelling."""
-    return is_same_or_respelled(*(issue.editions[0].projection["addressee"] for issue in (one, other)))
 
 
 def mark_enclosed(deliveries: Sequence[DeliveryView], issues: Sequence[IssueView]) -> list[DeliveryView]:

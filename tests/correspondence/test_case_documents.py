@@ -14,6 +14,7 @@ from lxml import etree
 
 from portal import db
 from portal.audit import log
+from portal.campaigns.sources import record_source
 from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
@@ -47,6 +48,7 @@ from portal.letters.record.schema import EditionKind
 from portal.members.seats.authority import EvidenceUpload, claim_authority, verify_authority
 from portal.members.seats.service import add_seat, list_seats
 from portal.rehearsal.example_letters import load_example_brief
+from portal.sending.drafts import create_campaign
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.rounds.closing import abandon_letter, cancel_round
@@ -675,3 +677,25 @@ def test_drafts_about_a_japanese_letter_have_no_english_copy(issued):
         assert build(case).languages == ("ja",)
         assert render(build(case)).count("新料金に反対します。") == 1
         assert documents.render_document_text(build(case), "en") == render(build(case))
+
+
+def test_linked_cases_are_in_each_others_correspondence_and_bundle(app_and_letter):
+    app, issued = app_and_letter
+    staff, first_id = issued.scenario.staff, issued.scenario.campaign_id
+    second_id = db.run(create_campaign, staff, addressee={"names": {"en": "Ministry"}}).id
+    db.run(lambda session, _actor: record_source(session, second_id, first_id, is_linked=True), staff)
+    db.run(entries.add_note, staff, campaign_id=second_id, at=staff.at, text="The minister called.")
+    for actor, case_id, other_id in (
+        (staff, first_id, second_id),
+        (staff, second_id, first_id),
+        (issued.member(0), first_id, second_id),
+    ):
+        page = client_of(app, actor).get(f"/campaigns/{case_id}/correspondence").text
+        assert (f"/campaigns/{other_id}/" in page) is actor.is_staff
+
+    files = db.read(
+        case_file._collect_with_linked_cases, staff, campaign_id=first_id, installation=issued.installation
+    )
+    assert "linked-cases/1/chronology.en.txt" in files
+    assert b"The minister called." in files["not-for-filing/linked-cases/1/notes.en.txt"]()
+    assert b"linked-cases/" in files["README.txt"]()

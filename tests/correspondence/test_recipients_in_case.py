@@ -1,4 +1,4 @@
-"""Each letter of a case has its own recipient, although the case stores only the current one."""
+"""A case to which release 3.0 gave several recipients keeps each one's replies and demands apart."""
 
 import re
 from contextlib import suppress
@@ -8,9 +8,7 @@ from functools import partial
 import pytest
 
 from portal import db
-from portal.campaigns import service as campaigns
-from portal.campaigns.forms import format_addressee
-from portal.core.errors import NotFound, ValidationError
+from portal.core.errors import Conflict, NotFound
 from portal.correspondence import chronology, service
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import ManualDelivery
@@ -18,54 +16,18 @@ from portal.correspondence.escalation import documents
 from portal.correspondence.escalation import service as escalation
 from portal.correspondence.models import DeliveryChannel
 from tests.support.app import client_of
-from tests.support.campaigns import change_recipient
-from tests.support.client import Page, submit
+from tests.support.campaigns import move_to_recipient
 from tests.support.correspondence.rows import record_shared_response
 from tests.support.scenario import AT
 
 MINISTRY = "Ministry of Economy, Trade and Industry"
-LETTER = (
-    f"{MINISTRY}\n1-3-1 Kasumigaseki\nTokyo\n\nRe: Fees\n\nDear Minister,\n\nPlease act.\n\nYours faithfully,"
-)
-COMPANY = {
-    "names": {"en": "Cloud Labs Inc.", "ja": "クラウド社"},
-    "person": {"en": "Pat Lee"},
-    "address": {"en": ["1 Cloud Way"], "ja": ["クラウド通り1"]},
-    "cc": ["Ida Clerk"],
-}
-
-
-def read_values(response, field):
-    return Page(response).find_form(field).values
-
-
-def read_addressee(issued):
-    return db.fetch(campaigns.load_campaign, issued.scenario.campaign_id).addressee
-
-
-def list_details(issued):
-    return [value for value in format_addressee(read_addressee(issued)).values() if value]
-
-
-def paste_related_letter(app, issued, text=LETTER):
-    scenario = issued.scenario
-    staff, path = client_of(app, scenario.staff), f"/campaigns/{scenario.campaign_id}/letters/new"
-    response = submit(staff, path, text=text)
-    if response.status_code == 200:
-        response = staff.post(path, data=read_values(response, "addressee"))
-    assert response.status_code == 303
-    scenario.letter_id = response.location.split("/")[-2]
 
 
 @pytest.mark.integration
 def test_follow_up_and_drafts_ignore_a_related_letter_to_another_organization(app_and_letter):
     app, issued = app_and_letter
     first = issued.letter.editions[0].projection["addressee"]
-    paste_related_letter(app, issued)
-    assert list_details(issued) == [MINISTRY, "1-3-1 Kasumigaseki\nTokyo"]
-    issued.scenario.publish()
-    with pytest.raises(ValidationError):
-        issued.run(escalation.start_follow_up_letter, deadline=date(2027, 9, 1), today=AT.date())
+    issued.start_related_letter(MINISTRY)
     related = issued.issue_with(0, 2)
     assert related.editions[0].projection["addressee"]["names"] == {"en": MINISTRY}
 
@@ -77,7 +39,7 @@ def test_follow_up_and_drafts_ignore_a_related_letter_to_another_organization(ap
 
     staff, path = client_of(app, issued.scenario.staff), f"/campaigns/{issued.scenario.campaign_id}/next"
     page = staff.get(path).text
-    assert f"/issues/{issued.letter.id}/follow-up" in page
+    assert f"/issues/{issued.letter.id}/follow-up" not in page
     assert f"/issues/{related.id}/" not in page
     assert f'{path}?letter={related.id}">Next steps for the letter to {MINISTRY}' in page
     page = staff.get(f"{path}?letter={related.id}").text
@@ -85,50 +47,14 @@ def test_follow_up_and_drafts_ignore_a_related_letter_to_another_organization(ap
     assert f"/issues/{related.id}/follow-up" in page
     assert "Repeats the outstanding demands" not in page
     case = f"/campaigns/{issued.scenario.campaign_id}"
-    assert f'href="{case}/letters/new"' in page
+    assert f"/letters/new?source={issued.scenario.campaign_id}" in page
     assert f"<dd>{MINISTRY}</dd>" in staff.get(f"/issues/{related.id}/responses/new").text
     page = staff.get(f"{case}/correspondence").text
     assert f"<h2>{related.reference} · To: {MINISTRY}</h2>" in page
     assert f"<p>{issued.letter.reference} · To: {first['names']['en']}</p>" in page
 
-    follow_up = issued.issue_follow_up()
-    assert follow_up.editions[0].projection["addressee"] == first
-    assert f"/issues/{follow_up.id}/prepared/regulator" in staff.get(path).text
-
-
-@pytest.mark.integration
-@pytest.mark.parametrize(
-    ("name", "expected"),
-    [
-        (MINISTRY, [MINISTRY]),
-        ("Cloud Platforms, Inc.", None),
-        pytest.param("CloudLabs OpCo, LLC", None, marks=pytest.mark.variation),
-        pytest.param("Clowd Labs", None, marks=pytest.mark.variation),
-    ],
-)
-def test_only_another_organization_loses_unchanged_details(app_and_letter, name, expected):
-    app, issued = app_and_letter
-    scenario = issued.scenario
-    paste_related_letter(app, issued, LETTER[LETTER.index("Re:") :])
-    change_recipient(scenario.staff, scenario.campaign_id, **COMPANY)
-    before, staff = list_details(issued), client_of(app, scenario.staff)
-    path = f"/campaigns/{scenario.campaign_id}/edit"
-    fields = read_values(staff.get(path), "addressee_en")
-    page = staff.post(path, data=fields | {"addressee_en": name}, follow_redirects=True)
-    assert ("details were removed: Pat Lee" in page.text) is bool(expected)
-    assert list_details(issued) == (expected or [name, *before[1:]])
-
-
-@pytest.mark.integration
-def test_related_letter_does_not_readdress_an_unissued_one(app_and_letter):
-    app, issued = app_and_letter
-    paste_related_letter(app, issued, LETTER[LETTER.index("Re:") :])
-    before, staff = read_addressee(issued), client_of(app, issued.scenario.staff)
-    path = f"/campaigns/{issued.scenario.campaign_id}/letters/new"
-    refused = staff.post(path, data=read_values(submit(staff, path, text=LETTER), "addressee"))
-    assert "also change the recipients of “Fees”" in refused.text
-    assert staff.post(path, data=read_values(refused, "addressee") | {"addressee": ""}).status_code == 303
-    assert read_addressee(issued) == before
+    with pytest.raises(Conflict):
+        issued.run(escalation.start_follow_up_letter, deadline=date(2027, 9, 1), today=AT.date())
 
 
 def record_reply(issued, issue):
@@ -164,7 +90,7 @@ def test_company_reads_replies_only_from_recipients_to_which_it_signed(issued):
 def test_company_asked_about_an_unissued_letter_to_another_recipient_reads_no_reply(issued):
     reply = record_reply(issued, issued.letter)
     issued.scenario.start_follow_up()
-    change_recipient(issued.scenario.staff, issued.scenario.campaign_id, names={"en": MINISTRY})
+    move_to_recipient(issued.scenario.campaign_id, MINISTRY)
     assert [list_read_replies(issued, member, [reply]) for member in (0, 5)] == [[reply], []]
 
 
@@ -210,8 +136,7 @@ def test_members_pages_name_the_recipient_of_each_letter(app_and_letter):
 
 @pytest.mark.variation
 def test_same_demand_of_another_recipient_is_answered_separately(issued):
-    rename = partial(change_recipient, issued.scenario.staff, issued.scenario.campaign_id)
-    second = issued.issue_follow_up(edit=partial(rename, names={"en": MINISTRY}))
+    second = issued.issue_follow_up(edit=partial(move_to_recipient, issued.scenario.campaign_id, MINISTRY))
     record_reply(issued, second)
     statuses = issued.run(service.get_issue_correspondence, today=AT.date()).demands
     assert {status.assessment for status in statuses} == {Assessment.unanswered}

@@ -9,6 +9,7 @@ from zoneinfo import ZoneInfo
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.campaigns.sources import list_linked_ids
 from portal.core.actor import Actor, require_permission, require_private_access
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict
@@ -76,7 +77,9 @@ def make_case_file_handler(installation: Installation) -> TaskHandler:
 
     def export_case_file(actor: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         progress.step(0)
-        paths = db.read(_collect_files, actor, campaign_id=payload["campaign_id"], installation=installation)
+        paths = db.read(
+            _collect_with_linked_cases, actor, campaign_id=payload["campaign_id"], installation=installation
+        )
         sums = []
         for path in sorted(paths):
             sums.append(f"{digest_bytes(paths[path]()).removeprefix('sha256:')}  {path}\n")
@@ -93,8 +96,30 @@ def make_case_file_handler(installation: Installation) -> TaskHandler:
     return export_case_file
 
 
-def _collect_files(
+def _collect_with_linked_cases(
     session: Session, actor: Actor, *, campaign_id: str, installation: Installation
+) -> dict[str, bundle_tasks.Fetch]:
+    """Add a folder for each linked case. What is not for filing stays together in one place."""
+    paths: dict[str, bundle_tasks.Fetch] = {}
+    for number, case_id in enumerate(list_linked_ids(session, campaign_id), 1):
+        folder, notes = f"{case_index.LINKED_FOLDER}/{number}/", f"{case_index.NOTES_FOLDER}/"
+        files = _collect_files(session, actor, campaign_id=case_id, installation=installation)
+        for path, fetch in files.items():
+            paths[notes + folder + path.removeprefix(notes) if path.startswith(notes) else folder + path] = (
+                fetch
+            )
+    return paths | _collect_files(
+        session, actor, campaign_id=campaign_id, installation=installation, linked=paths
+    )
+
+
+def _collect_files(
+    session: Session,
+    actor: Actor,
+    *,
+    campaign_id: str,
+    installation: Installation,
+    linked: Iterable[str] = (),
 ) -> dict[str, bundle_tasks.Fetch]:
     require_permission(actor, Permission.record_read)
     zone = get_time_zone(session, installation.settings)
@@ -169,7 +194,7 @@ def _collect_files(
         paths[f"answers.{language}.txt"] = "\n".join(
             _format_events(_HEADING, answers, attachments, chronology.zone, language)
         ).encode
-    readme = case_index.build_case_readme(issues, [*paths, "SHA256SUMS"], languages)
+    readme = case_index.build_case_readme(issues, [*paths, *linked, "SHA256SUMS"], languages)
     paths[archive.README] = lambda: readme
     return paths
 

@@ -17,6 +17,7 @@ from portal.members.registry.service import get_association, member_names
 from portal.works.formats.spreadsheet_export import write_safe_csv
 
 NOTES_FOLDER: Final = "not-for-filing"
+LINKED_FOLDER: Final = "linked-cases"
 NOTES_HEADING: Final = msg(
     "Staff’s notes, members’ reasons and voided entries, with their files. Do not file or disclose them."
 )
@@ -61,6 +62,7 @@ _CONTENTS: Final = (
         "{reference}/association/",
         msg("The certificate of approval, exhibit files, cover emails and, in answers/, printable receipts."),
     ),
+    (f"{LINKED_FOLDER}/", msg("The linked cases, to other recipients. Each is arranged like this bundle.")),
     (f"{NOTES_FOLDER}/", NOTES_HEADING),
     ("mandates.json", msg("Members’ mandates to negotiate.")),
     ("opinions.json", msg("Counsel’s opinions on joint negotiation.")),

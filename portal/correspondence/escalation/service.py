@@ -139,28 +139,13 @@ def _load_case(
 
 def list_latest_letters(view: CorrespondenceView) -> list[IssueCorrespondence]:
     """Return the newest letter in force to each recipient, starting with the case's first recipient."""
-    latest = {}
-    for first in view.issues:
-        if first.issue.editions and not first.issue.is_statement:
-            for entry in reversed(_list_letters_to(view, first.issue)):
-                if entry.issue.is_in_force and not entry.issue.supplements:
-                    latest[entry.issue.id] = entry
-                    break
-    return list(latest.values())
-
-
-def _list_letters_to(view: CorrespondenceView, issue: IssueView) -> list[IssueCorrespondence]:
-    """Return the letters and supplements that have the recipient of *issue*."""
-    return [
-        one
-        for one in view.issues
-        if one.issue.editions and one.issue.recipient_group == issue.recipient_group
-    ]
+    letters = [one for one in view.issues if one.issue.is_in_force and not one.issue.supplements]
+    return list({one.issue.recipient_group: one for one in letters if not one.issue.is_statement}.values())
 
 
 def limit_to_recipient(view: CorrespondenceView, issue: IssueView, today: date) -> CorrespondenceView:
     """Omit the letters whose recipient is not that of *issue*, with their demands."""
-    own = {entry.issue.id: entry for entry in _list_letters_to(view, issue)}
+    own = {one.issue.id: one for one in view.issues if one.issue.recipient_group == issue.recipient_group}
     responses = [response for entry in own.values() for response in entry.responses]
     responses.sort(key=lambda response: response.received_at)
     demands = []
