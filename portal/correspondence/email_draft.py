@@ -85,14 +85,17 @@ class EmailDraft:
         ]
         return f"{len(self.earlier)}:{digest_of(displayed_values)}"
 
+    def list_unconfirmed(self, to: Sequence[str]) -> list[str]:
+        """Return the addresses whose last email held nothing recipient-only, once anything has gone out."""
+        readers = self.addresses.confidential_readers
+        return [address for address in to if self.has_gone_out and address_key(address) not in readers]
+
     def list_new_readers(self, to: Sequence[str], exhibits: Collection[int]) -> list[str]:
         """Return the addresses in *to* that staff must confirm before they get anything recipient-only."""
         main = self.main
-        if main.edition is EditionKind.public or not self.has_gone_out:
+        if main.edition is EditionKind.public:
             return []
-        unconfirmed = [
-            address for address in to if address_key(address) not in self.addresses.confidential_readers
-        ]
+        unconfirmed = self.list_unconfirmed(to)
         files = [file for file in main.exhibit_pdfs if file.exhibit.number in exhibits]
         if any(one.is_confidential for one in main.enclosures) or any(one.is_confidential for one in files):
             return unconfirmed

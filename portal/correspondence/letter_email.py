@@ -139,9 +139,10 @@ def send_letter(
         elif values[field].split() not in ([], proposed[field].split(), content.note.text.split()):
             message = msg("Nobody would get this note. Enter an address for it, or delete its text.")
             raise ValidationError([FieldError(field, message)])
-    _require_answers(email, draft.list_new_readers(to, values["exhibits"]), emails)
+    new_readers = draft.list_new_readers(to, values["exhibits"])
+    _require_answers(email, new_readers, emails)
     for outgoing in emails:
-        _require_shareable(session, actor, draft, outgoing)
+        _require_shareable(session, actor, draft, outgoing, confirmed=new_readers)
     rows = [row for outgoing in emails for row in _queue_email(session, actor, draft, outgoing, installation)]
     for row in rows:
         log_delivery(session, actor, row, "queued")
@@ -218,12 +219,18 @@ def _require_answers(
         raise ValidationError(problems)
 
 
-def _require_shareable(session: Session, actor: Actor, draft: EmailDraft, email: _OutgoingEmail) -> None:
+def _require_shareable(
+    session: Session, actor: Actor, draft: EmailDraft, email: _OutgoingEmail, *, confirmed: Collection[str]
+) -> None:
     """Check what staff typed or attached. The default wording only repeats what the edition shows.
 
     The recipient gets the files that its edition prints unasked, because the officer has approved that.
+    An edition without anything recipient-only goes to any address unasked, so the rest of such an email is
+    checked as for the public, unless each address is a confidential reader or has just been *confirmed*.
     """
-    reader = PUBLIC if email.content.edition is EditionKind.public else RECIPIENT
+    is_public = email.content.edition is EditionKind.public
+    has_outsider = not set(draft.list_unconfirmed(email.addresses)).issubset(confirmed)
+    reader = PUBLIC if is_public or has_outsider else RECIPIENT
     default = email.content.note.text.splitlines()
     typed = "\n".join(line for line in email.note.splitlines() if line not in default)
     texts = {
@@ -233,7 +240,7 @@ def _require_shareable(session: Session, actor: Actor, draft: EmailDraft, email:
     files = [
         sharing.SharedFile("exhibits", file.name, file.exhibit.file_text)
         for file in email.files
-        if reader == PUBLIC or not file.is_printed
+        if is_public or not file.is_printed
     ]
     sharing.require_shareable(session, actor, draft.issue.campaign_id, reader, texts, files)
 

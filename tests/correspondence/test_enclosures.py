@@ -414,6 +414,22 @@ def test_recipient_edition_with_nothing_confidential_does_not_vouch_for_an_addre
     assert list_new_readers(issued) == [CC]
 
 
+def test_note_with_a_recipient_only_name_asks_unless_the_address_is_confirmed(issued_by_link):
+    issued, installation = issued_by_link, issued_by_link.app.extensions["rensho-installation"]
+    send = partial(issued.run, letter_email.send_letter, installation=installation)
+    send(email=LetterEmail(to=[TO, CC]))
+    issued.send_supplement()
+    issued.scenario.sign(2, consents={**CONSENTS, "naming": "addressee", "listing": "withheld"})
+    note = "Company 2 has signed too."
+    with pytest.raises(ValidationError) as caught:
+        send(email=LetterEmail(note=note), again=True)
+    assert [problem.where for problem in caught.value.problems] == ["note"]
+    issued.scenario.close()
+    issued.scenario.issue(installation, accept_overdue=True)
+    send(email=LetterEmail(to=[TO], note=note, new_readers=[TO]), again=True)
+    send(email=LetterEmail(to=[TO], note=note), again=True)
+
+
 def test_removed_name_needs_confirmation_for_a_new_address(issued_by_link):
     issued, installation = issued_by_link, issued_by_link.app.extensions["rensho-installation"]
     send = partial(issued.run, letter_email.send_letter, installation=installation)
