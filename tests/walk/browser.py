@@ -288,6 +288,5 @@ class OfferBrowser:
 
 
 def _parse(response: TestResponse) -> HtmlElement:
-    return (
-        html.document_fromstring(response.text) if response.mimetype == "text/html" else html.Element("html")
-    )
+    is_page = response.mimetype == "text/html" and response.status_code != 204
+    return html.document_fromstring(response.text) if is_page else html.Element("html")

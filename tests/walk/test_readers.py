@@ -1,4 +1,4 @@
-"""Every email and file of a case reaches only the readers that a model predicts (docs/testing.md).
+"""Every email, file and reply of a case reaches only the readers that a model predicts (docs/testing.md).
 
 To repeat one case, set ``RENSHO_WALKS=1`` and ``RENSHO_WALKS_SEED``. Run with ``-s`` to see its steps.
 """

@@ -2,8 +2,9 @@
 
 import re
 from collections.abc import Collection
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
-from urllib.parse import urlsplit
+from urllib.parse import urljoin, urlsplit
 
 import pyotp
 
@@ -13,11 +14,20 @@ from tests.walk.browser import Offer, OfferBrowser, Page, Upload
 from tests.walk.case.visits import ZONE, GoalMissed, address
 from tests.walk.installation import Installation, Mail
 from tests.walk.people import PASSWORD
-from tests.walk.readers.model import PUBLIC, Entries
+from tests.walk.readers.model import PUBLIC, RECIPIENT, Entries, Prompts
+from tests.walk.readers.plots import Recipient
 
 SECRETARY = "secretary@guild.example"
 _SEND = "^Send (letter|email|to the test inbox)"
-_LETTER = "# Harbour fees\n\nOur members believe that the fees are too high.\n\n1. Name a contact.\n"
+_CONTINUE = "^(Continue|Choose signers)$"
+_BODY = """Dear Sir or Madam,
+
+Our members believe that the fees are too high. We ask you to:
+
+1. Name a contact.
+
+Yours faithfully,
+"""
 
 
 class Post:
@@ -90,10 +100,15 @@ class User:
 
 
 class Signer(User):
-    def enter(self) -> bool:
-        """Open the newest personal link, with its code if needed. Return False unless it works."""
-        links = (link for mail in self.post.list_inbox(self.email) for link in mail.links)
-        path = next((link.path for link in links if link.path.startswith("/sign/")), None)
+    def find_link(self, title: str) -> str | None:
+        """Return the path of the newest personal link to the case with this title."""
+        mails = (mail for mail in self.post.list_inbox(self.email) if title in mail.subject + mail.text)
+        links = (link for mail in mails for link in mail.links)
+        return next((link.path for link in links if link.path.startswith("/sign/")), None)
+
+    def enter(self, title: str) -> bool:
+        """Open the newest link to a case, with its code if needed. Return False unless it works."""
+        path = self.find_link(title)
         if path is None:
             return False
         self.open(path)
@@ -115,34 +130,40 @@ class Signer(User):
             code = next(mail.code for mail in self.post.list_inbox(self.email) if mail.code)
             self.press("^(Continue|Confirm and)", email_code=code)
 
-    def _open_round(self, status: str, page: str) -> None:
-        if not self.enter():
+    def visit(self, title: str, path: str) -> None:
+        if not self.enter(title):
             raise GoalMissed(f"{self.email} has no link that works")
-        self.open(f"{status}/{page}")
+        self.open(path)
 
-    def sign(self, status: str, naming: str) -> None:
-        self._open_round(status, "sign")
+    def sign(self, title: str, status: str, naming: str) -> None:
+        self.visit(title, f"{status}/sign")
         naming = None if self.read_default("naming") else naming
         self.press("^Approve and sign", naming=naming, title="Counsel")
         self._enter_code()
         self.require_completion("sign")
 
-    def decline(self, status: str) -> None:
-        self._open_round(status, "sign")
+    def decline(self, title: str, status: str) -> None:
+        self.visit(title, f"{status}/sign")
         self.press("^Send answer", decision="decline", title="Counsel")
         self._enter_code()
         self.require_completion("decline")
 
-    def withdraw(self, status: str) -> None:
-        self._open_round(status, "withdraw")
+    def withdraw(self, title: str, status: str) -> None:
+        self.visit(title, f"{status}/withdraw")
         self.press("^Withdraw$")
         self._enter_code()
         self.require_completion("withdraw")
 
+    def remove_name(self, title: str, issue: str) -> None:
+        self.visit(title, f"{issue}/name")
+        self.press("^Remove name")
+        self._enter_code()
+        self.require_completion("remove the name")
+
 
 class Secretary(User):
     case: str
-    """The path of the case."""
+    """The path of the first case."""
 
     def set_up(self, signers: dict[str, str]) -> None:
         """Create the association, and import each company with its signer."""
@@ -164,26 +185,51 @@ class Secretary(User):
         self.complete("^Add members")
         self._companies = {company: self.find(f"^{company}").path for company in signers}
 
-    def write_letter(self, enclosure: str) -> None:
-        """Draft the first letter with an enclosure, and stop on Signers."""
+    def write_letter(self, title: str, recipients: Collection[Recipient]) -> str:
+        """Draft the first letter, and return its path."""
         self.open("/letters/new")
-        self.press("^(Continue|Choose signers)$", addressee="Harbour Commission", text=_LETTER)
-        if self.path == "/letters/new":
-            self.complete("^(Continue|Choose signers)$")
-        signers = self.path
-        self.open(signers.replace("/signers", "/edit"))
+        draft = self._paste(title, recipients)
+        self.open(f"{draft}/edit")
         self.case = re.search(r"/campaigns/\w+", " ".join(self.page.tree.xpath("//a/@href")))[0]
+        return draft
+
+    def write_another_letter(self, title: str, recipients: Collection[Recipient]) -> str:
+        """Draft a letter to some of the case's recipients, and return its path."""
+        self.open(f"{self.case}/letters/new")
+        return self._paste(title, recipients, is_same_recipient="yes")
+
+    def write_to_someone_else(self, status: str, title: str, recipient: Recipient) -> str:
+        self.open(status)
+        self.press("^Write to someone else")
+        return self._paste(title, [recipient])
+
+    def _paste(self, title: str, recipients: Collection[Recipient], **answers: str) -> str:
+        head = f"{datetime.now(ZONE):%-d %B %Y}\n\n{_format_address(recipients)}\n\nRe: {title}"
+        self.press(_CONTINUE, text=f"{head}\n\n{_BODY}")
+        if self.path.endswith("/letters/new"):
+            self.complete(_CONTINUE, **answers)
+        return self._find_draft()
+
+    def _find_draft(self) -> str:
+        return re.search(r"/drafts/\w+", self.path)[0]
+
+    def add_enclosure(self, title: str, edition: str, mention: str | None) -> None:
         self.open(f"{self.case}/exhibits/new")
-        self._add_exhibit(enclosure)
-        self.open(signers)
+        self._add_exhibit(title, mention, addressee_only="y" if edition == RECIPIENT else None)
 
-    def _add_exhibit(self, title: str) -> None:
-        self.complete("^Add$", title_en=title, file=("enclosure.pdf", make_pdf(f"The text of {title}")))
+    def _add_exhibit(self, title: str, mention: str | None = None, **entries: str | None) -> None:
+        content = make_pdf(f"The text of {title} is about {mention or 'fees'}.")
+        self.complete("^Add$", title_en=title, file=("enclosure.pdf", content), **entries)
 
-    def start_follow_up(self, issue: str) -> None:
+    def start_follow_up(self, issue: str) -> str:
         self.open(f"{issue}/follow-up")
         self.complete("^Create draft", deadline=f"{datetime.now(UTC) + timedelta(days=60):%Y-%m-%d}")
-        self.open(re.search(r"/drafts/\w+", self.path)[0] + "/signers")
+        return self._find_draft()
+
+    def drop_recipients(self, draft: str, remaining: Collection[Recipient]) -> None:
+        self.open(f"{draft}/edit")
+        self.press("^Save$", block_en=_format_address(remaining))
+        self.complete("^Save$", is_same_recipient="yes")
 
     def start_supplement(self, status: str) -> None:
         self.open(status)
@@ -199,9 +245,9 @@ class Secretary(User):
                 ticked.add(company)
                 values[box.name].append(box.get("value"))
         self.complete("^Continue$", **values)
-        self.press("^Send for signature", threshold="no minimum")
+        self.press("^Send for signature", threshold="no minimum", accept_address="y")
         if self.path.endswith("/review"):  # Changed options are shown once more.
-            self.press("^Send for signature")
+            self.press("^Send for signature", accept_address="y")
         self.require_completion("send for signature")
         return ticked
 
@@ -210,7 +256,7 @@ class Secretary(User):
         self.open(status)
         if self.page.find_offer("^Close signing"):
             self.complete("^Close signing")
-        self.complete("^Countersign")
+        self.complete("^Countersign", keep=self.page.tree.xpath("//input[@name='keep'][@required]/@value"))
         self.post.collect()
         self.open(status)
         return self.find("^All files").path
@@ -243,20 +289,35 @@ class Secretary(User):
         self.press("^Preview", message_en=note, to_unanswered="y" if to_unanswered else None)
         self.complete("^Send message")
 
-    def email_letter(self, issue: str, entries: Entries, *, is_further: bool) -> bool:
-        """Add a line to each proposed note, and send. Return whether the page asked about a new reader."""
+    def email_letter(self, issue: str, entries: Entries, *, is_further: bool) -> Prompts:
+        """Add a line to each proposed note, and send, unless the page asks about something withheld."""
         path = f"{issue}/send?again=1" if is_further else f"{issue}/send"
         self.open(path)
+        untouched = self.find(_SEND)
         exhibits = self._enclose(entries.enclosure, path) if entries.enclosure else None
-        if entries.edition == PUBLIC and self.page.find_offer("^Attach the public edition"):
+        if entries.edition == PUBLIC:
             self.press("^Attach the public edition")
-        notes = {"note": entries.note} | ({"copy_note": entries.copy_note} if entries.cc else {})
+        notes = {"note": entries.full_note} | ({"copy_note": entries.copy_note} if entries.cc else {})
         notes = {name: f"{self.read_default(name)[0]}\n\n{text}" for name, text in notes.items()}
-        self.press(_SEND, to=entries.to, cc=entries.cc, exhibits=exhibits, **notes)
+        default = re.findall(r"[^\s,]+", self.read_default("to")[0]) if entries.keeps_default else []
+        to = default or entries.to
+        self.press(_SEND, to=", ".join(to), cc=entries.cc, exhibits=exhibits, **notes)
         if new_readers := self.page.tree.xpath("//input[@name='new_readers'][not(@checked)]/@value"):
-            self.press(_SEND, new_readers=new_readers)
-        self.require_completion("email the letter")
-        return bool(new_readers)
+            dropped = {entries.outsider} & set(new_readers)
+            self.press(
+                _SEND,
+                to=", ".join(one for one in to if one not in dropped),
+                new_readers=[one for one in new_readers if one not in dropped],
+            )
+        if is_stopped := self._asks_about_secret():  # The page keeps what was typed, until it is undone.
+            keep = untouched.form.get("data-keeps-entries")
+            self.browser.submit(replace(untouched, url=urljoin(untouched.url, keep)), {}, {})
+        else:
+            self.require_completion("email the letter")
+        return Prompts(tuple(default), tuple(new_readers), is_stopped)
+
+    def _asks_about_secret(self) -> bool:
+        return bool(self.page.tree.xpath("//*[@name='keep_passages' or @name='accept_withheld']"))
 
     def _enclose(self, title: str, path: str) -> list[str]:
         """Add a PDF from Write again, and return the exhibits to tick there."""
@@ -269,7 +330,7 @@ class Secretary(User):
         (field,) = (field for field in self.find(_SEND).fields if field.name == "exhibits")
         return sorted({*field.default, field.find_option(title)})
 
-    def record_reply(self, issue: str, name: str, content: bytes, *, is_shared: bool) -> str:
+    def record_reply(self, issue: str, name: str, file: Upload) -> str:
         """Return the path of the reply's file."""
         self.post.installation.wait(timedelta(minutes=1))  # The form has the time to the minute.
         self.open(f"{issue}/responses/new")
@@ -279,15 +340,25 @@ class Secretary(User):
             "^Record response",
             received_at=f"{datetime.now(ZONE):%Y-%m-%dT%H:%M}",
             from_text="The Commissioner",
-            summary="They will think about it.",
-            file=(name, content),
+            summary=f"This is the summary of {name}.",
+            file=file,
             **values,
         )
-        path = self.find(re.escape(name)).path
-        if is_shared:
-            self.open(path.replace("/file", "/share"))
-            self.complete("^Share with signatories", is_file_shared="y")
-        return path
+        return self.find(re.escape(file[0])).path
+
+    def share_reply(self, file_path: str, *, with_file: bool) -> None:
+        """If the page asks about the file, share the reply without it."""
+        path = file_path.replace("/file", "/share")
+        self.open(path)
+        self.press("^Share with signatories", is_file_shared="y" if with_file else None)
+        if self._asks_about_secret():
+            self.open(path)
+            self.press("^Share with signatories")
+        self.require_completion("share the reply")
+
+
+def _format_address(recipients: Collection[Recipient]) -> str:
+    return "\n\n".join(recipient.block for recipient in recipients)
 
 
 def _name(email: str) -> str:
