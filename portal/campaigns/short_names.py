@@ -1,6 +1,7 @@
 """Store the short names that staff choose for a case's recipients (`portal.drafting.recipient_names`)."""
 
 from collections.abc import Mapping
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -22,6 +23,16 @@ def load_short_names(session: Session, campaign_id: str) -> ShortNames:
     """Return the names that staff chose. The caller checks access."""
     row = db.get_row(session, Campaign, campaign_id)
     return (row and row.short_names) or {}
+
+
+def select_short_names(campaign_id: sa.SQLColumnExpression[str]) -> sa.ScalarSelect[Any]:
+    """Select the names as a column of another query, which has a *campaign_id*. It is null without any."""
+    return (
+        sa.select(Campaign.short_names)
+        .where(Campaign.id == campaign_id)
+        .correlate_except(Campaign)
+        .scalar_subquery()
+    )
 
 
 def map_short_names(session: Session) -> dict[str, ShortNames]:

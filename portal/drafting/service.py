@@ -13,11 +13,13 @@ from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.declines import list_excluded_members
 from portal.campaigns.participation import has_joined
+from portal.campaigns.short_names import select_short_names
 from portal.campaigns.signing_rounds import IS_LETTER_ISSUED
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
+from portal.core.letter.addressee import ShortNames
 from portal.core.permissions import Permission
 from portal.document import plain_text, redline
 from portal.document.document import Document, document_from_json
@@ -321,6 +323,7 @@ class RevisionStatus:
     revision: RevisionSummary
     campaign_id: str
     superseded: bool
+    short_names: ShortNames
 
 
 @db.cached_query
@@ -329,7 +332,10 @@ def load_revision_status(session: Session, letter_id: str, revision_id: str) -> 
     for newer_count, row in enumerate(_select_summaries(session, letter_id)):
         if row.id == revision_id:
             return RevisionStatus(
-                _to_summary(letter_id, row), row.campaign_id, bool(newer_count or row.abandoned_at)
+                _to_summary(letter_id, row),
+                row.campaign_id,
+                bool(newer_count or row.abandoned_at),
+                row.short_names or {},
             )
     raise NotFound
 
@@ -347,6 +353,7 @@ def join_revision_status(
             *(column.label(f"status_{column.key}") for column in _SUMMARY_COLUMNS),
             Letter.campaign_id.label("status_campaign_id"),
             (has_newer | Letter.abandoned_at.is_not(None)).label("status_superseded"),
+            select_short_names(Letter.campaign_id).label("status_short_names"),
         )
     )
 
@@ -354,7 +361,9 @@ def join_revision_status(
 def read_revision_status(row: Any) -> RevisionStatus:
     """Return the status in a row of a query that was passed to `join_revision_status`."""
     values = {column.key: getattr(row, f"status_{column.key}") for column in _SUMMARY_COLUMNS}
-    return RevisionStatus(RevisionSummary(**values), row.status_campaign_id, row.status_superseded)
+    return RevisionStatus(
+        RevisionSummary(**values), row.status_campaign_id, row.status_superseded, row.status_short_names or {}
+    )
 
 
 # --- Revisions ---
@@ -542,7 +551,8 @@ def _to_summary(letter_id: str, row: Any) -> RevisionSummary:
 def _select_summaries() -> sa.Select[*tuple[Any, ...]]:
     # Voiding a reference number unfreezes its round.
     is_issued = IS_LETTER_ISSUED.label("is_issued")
-    query = sa.select(*_SUMMARY_COLUMNS, Letter.campaign_id, Letter.abandoned_at, is_issued)
+    short_names = select_short_names(Letter.campaign_id).label("short_names")
+    query = sa.select(*_SUMMARY_COLUMNS, Letter.campaign_id, Letter.abandoned_at, is_issued, short_names)
     return query.where(Letter.id == Revision.letter_id).order_by(Revision.number.desc())
 
 

@@ -8,7 +8,6 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns.short_names import load_short_names
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
 from portal.drafting import service as drafting
@@ -104,7 +103,7 @@ def build_round_view(
         decision_due=row.deadline + timedelta(days=row.decision_days) if row.decision_days else None,
         is_paused=row.state is RoundState.open and row.paused_at is not None and not status.superseded,
         reopenings=row.reopenings,
-        short_names=load_short_names(session, status.campaign_id),
+        short_names=status.short_names,
     )
 
 
