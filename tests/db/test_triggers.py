@@ -306,6 +306,7 @@ def test_auditor_database_role_sees_no_secret_or_contact_columns():
     words = ("password", "secret", "token", "email", "address", "user_agent")
     assert not {name for name in visible if any(word in name for word in words)} - {
         "campaign.addressee",
+        "campaign.is_email_outdated",
         "correction.addressee",
         "exhibit.addressee_only",
     }

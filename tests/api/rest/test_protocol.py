@@ -66,7 +66,7 @@ def test_log_cursor_returns_every_entry_without_gaps(api):
 def test_every_edit_requires_the_current_etag(api):
     bodies = {
         "edit_member": MEMBER,
-        "edit_campaign": CAMPAIGN,
+        "edit_campaign": CAMPAIGN | {"is_same_recipient": True},
         "edit_text": {"texts": {"en": "Anew"}},
         "extend_round": {
             "deadline": (system_now().at + timedelta(days=9)).isoformat(),
