@@ -570,6 +570,8 @@ def test_litigation_file_has_scans_mandates_and_dated_withdrawals(issued):
     texts = [path for path in files if path.endswith((".txt", ".json")) and "exhibit" not in path]
     for text in (b"We settled.", b"Wrong case", b"Private summary", b"Private meeting"):
         assert {path.split("/")[0] for path in texts if text in files[path]()} == {"not-for-filing"}
+    certificates = [path for path in files if path.endswith(("certificate.pdf", "record.full.json"))]
+    assert {path.split("/")[0] for path in certificates} == {"not-for-filing"}
     (mandate,) = json.loads(files["mandates.json"]())
     assert mandate["evidence"]["person"]["id"] == issued.member(0).person_id
     late, description = (files[path]() for path in sorted(files) if path.startswith("exhibits/"))
@@ -693,6 +695,7 @@ def test_linked_cases_are_in_each_others_correspondence_and_bundle(app_and_lette
         page = client_of(app, actor).get(f"/campaigns/{case_id}/correspondence").text
         assert (f"/campaigns/{other_id}/" in page) is actor.is_staff
 
+    make_worker(issued.installation).drain(NEXT_MORNING)
     files = db.read(
         case_file._collect_with_linked_cases, staff, campaign_id=first_id, installation=issued.installation
     )

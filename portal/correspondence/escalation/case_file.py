@@ -1,5 +1,6 @@
 """Export the litigation case file in the background: letters, answers, mandates and the chronology."""
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import cache, partial
@@ -45,6 +46,8 @@ from portal.tasks.dto import NextLink, ProgressUnit, TaskFile, TaskStep
 from portal.tasks.runner import TaskHandler, TaskProgress, TaskResult
 
 CASE_FILE_TASK: Final = "correspondence.case_file"
+_QUOTES_REASONS: Final = re.compile(r"/association/(?:certificate\.pdf|record\.full\.json|receipts/)")
+"""The files of a letter's own bundle that quote a member's reason for its answer."""
 _HEADING: Final = archive.FOLDERS["association"]
 
 
@@ -159,6 +162,7 @@ def _collect_files(
                 receipt_paths.insert(0, path)
             answers.append(_describe_answer(session, actor, issue, signoff, receipt_paths))
     answers.sort(key=lambda event: event.at)
+    paths = _set_reasons_apart(paths, answers)
     if records := mandates.list_mandate_records(session, actor, campaign_id=campaign_id):
         paths["mandates.json"] = partial(archive.dump_json, records)
     if opinions := mandates.list_opinion_records(session, actor, campaign_id=campaign_id):
@@ -197,6 +201,18 @@ def _collect_files(
     readme = case_index.build_case_readme(issues, [*paths, *linked, "SHA256SUMS"], languages)
     paths[archive.README] = lambda: readme
     return paths
+
+
+def _set_reasons_apart(
+    paths: dict[str, bundle_tasks.Fetch], answers: Iterable[CaseEvent]
+) -> dict[str, bundle_tasks.Fetch]:
+    """Move the files that quote members' reasons, if there are any. They are evidence, so none is edited."""
+    if not any(event.staff_note for event in answers):
+        return paths
+    return {
+        f"{case_index.NOTES_FOLDER}/{path}" if _QUOTES_REASONS.search(path) else path: fetch
+        for path, fetch in paths.items()
+    }
 
 
 def _collect_emails(

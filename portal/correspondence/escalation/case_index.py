@@ -78,6 +78,9 @@ _DUPLICATES: Final = (
         "a reason, which are in not-for-filing/. "
         "association/receipts/ repeats the JSON of the answers that count."
     ),
+    msg(
+        "If any answer has a reason, the certificates, full records and receipts/ are in not-for-filing/ too."
+    ),
     msg("A file that came with an enquiry can be both an attachment and an exhibit."),
 )
 
