@@ -41,6 +41,36 @@ def _remove_agent(letter: service.LetterView, printed: Addressee) -> Addressee:
     return edit_main_address(printed, remove)
 
 
+def restore_address(session: Session, actor: Actor, letter: service.LetterView) -> None:
+    """Give the case the address and copies of an issued *letter*, unless a draft has the present ones.
+
+    Staff have said that every address in the case is the same recipient's. The caller locks the campaign.
+    """
+    campaign = campaigns.load_campaign(session, letter.campaign_id)
+    printed = get_letter_addressee(session, letter)
+    is_unchanged = is_same_address(printed, campaign.addressee) and list_all_copies(
+        printed
+    ) == list_all_copies(campaign.addressee)
+    letters = service.list_letters(session, actor, campaign_id=campaign.id)
+    if not (is_unchanged or campaign.former_recipients or any(one.is_editable for one in letters)):
+        addressee: Addressee = {
+            "recipients": [],
+            "cc": [],
+            "blocks": {},
+            **printed,
+            "email": campaign.addressee.get("email"),
+        }
+        save_addressee(session, actor, campaign, addressee, is_same_recipient=True)
+        mark_drafted_for(session, campaign.id, None)
+
+
+def restore_issued_address(session: Session, actor: Actor, campaign_id: str) -> None:
+    """Return to the last issued letter's address, so that a discarded draft's does not outlive it."""
+    letters = service.list_letters(session, actor, campaign_id=campaign_id)
+    if last := next((one for one in letters if one.is_issued and not one.supplements), None):
+        restore_address(session, actor, last)
+
+
 def take_recipient(
     session: Session, actor: Actor, letter_id: str, written: Addressee, *, is_same_recipient: bool | None
 ) -> None:

@@ -156,7 +156,7 @@ def compose_for_campaign(
     session: Session, actor: Actor, campaign_id: str, brief: briefs.Brief
 ) -> Composition:
     """Compose a draft from the current library, citing the annexes that the campaign's letter will have."""
-    has_exhibits = bool(brief.exhibits or evidence.load_exhibits(session, campaign_id))
+    has_exhibits = bool(brief.exhibits or evidence.load_letter_exhibits(session, campaign_id))
     annexes = campaigns.get_campaign(session, actor, campaign_id).assign_annexes(has_exhibits)
     names = get_association(session).names
     if get_paper(session) == "letter":

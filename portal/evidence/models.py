@@ -65,6 +65,10 @@ class Exhibit(Base):
     file_text: Mapped[str | None] = mapped_column(
         sa.Text, comment="an enclosure's extracted text, which is searched for withheld names"
     )
+    is_for_email: Mapped[bool] = mapped_column(
+        server_default=sa.false(),
+        comment="added for an email, so that no letter prints it and members do not see it",
+    )
     offered_by: Mapped[str | None] = column_property(
         sa.select(Offer.member_id)
         .where(Offer.exhibit_id == id)  # noqa: A003 - the column above
@@ -77,5 +81,16 @@ class Exhibit(Base):
 
 append_only(
     Exhibit.__table__,
-    but=("title", "note", "url", "prompt", "product", "work", "addressee_only", "edited_at", "removed_at"),
+    but=(
+        "title",
+        "note",
+        "url",
+        "prompt",
+        "product",
+        "work",
+        "addressee_only",
+        "edited_at",
+        "removed_at",
+        "is_for_email",
+    ),
 )

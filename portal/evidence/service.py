@@ -57,7 +57,7 @@ class ExhibitView:
     member that offered it, which other members must not learn. Unless ``has_capture_time``, nobody stated a
     time: ``captured_at`` is then when the exhibit was added, and must not be shown as its capture time.
     ``is_enclosure`` marks a PDF that was cleaned, or whose original staff chose to enclose.
-    ``file_text`` is the text of its pages.
+    ``file_text`` is the text of its pages. One that ``is_for_email`` is in no letter, and only staff see it.
     """
 
     id: str
@@ -81,6 +81,7 @@ class ExhibitView:
     has_capture_time: bool = True
     is_enclosure: bool = False
     file_text: str | None = None
+    is_for_email: bool = False
     removed_at: datetime | None = None
 
     @property
@@ -131,6 +132,7 @@ def add_exhibit(
     addressee_only: bool = False,
     enclosure: EnclosedPdf | None = None,
     is_offer: bool = False,
+    is_for_email: bool = False,
 ) -> ExhibitView:
     """Add an exhibit. Its file is stored before the row is committed.
 
@@ -161,10 +163,12 @@ def add_exhibit(
     identity = (digest_bytes(data), captured_at, texts["title"])
     for exhibit in existing:
         if (exhibit.sha256, exhibit.captured_at, exhibit.title) == identity and exhibit.removed_at is None:
+            if exhibit.is_for_email and not is_for_email:  # Staff now want it in the letters.
+                exhibit.is_for_email = False
             if addressee_only:
                 return edit_exhibit(session, actor, exhibit_id=exhibit.id, addressee_only=True)
             return _to_view(exhibit)
-    if all(exhibit.removed_at for exhibit in existing):
+    if not (is_for_email or load_letter_exhibits(session, campaign_id)):
         record_annex_change(session, campaign_id, "exhibits")
     row = Exhibit(
         id=new_id(),
@@ -177,6 +181,7 @@ def add_exhibit(
         file_name=file_name[:200],
         size=len(data),
         is_enclosure=enclosure is not None,
+        is_for_email=is_for_email,
         file_text=enclosure.text if enclosure else None,
         picture=_store_image(files, still or data) if pictured else None,
         added_at=actor.at,
@@ -388,7 +393,7 @@ def remove_exhibit(session: Session, actor: Actor, *, exhibit_id: str) -> Exhibi
     if row.removed_at is None:
         row.removed_at = actor.at
         session.flush()
-        if not load_exhibits(session, row.campaign_id):
+        if not (row.is_for_email or load_letter_exhibits(session, row.campaign_id)):
             record_annex_change(session, row.campaign_id, "exhibits")
         _log_file_event(session, actor, "evidence:exhibit:removed", row)
     return _to_view(row)
@@ -461,6 +466,11 @@ def load_exhibits(
     return tuple(_to_view(row) for row in rows if include_removed or row.removed_at is None)
 
 
+def load_letter_exhibits(session: Session, campaign_id: str) -> tuple[ExhibitView, ...]:
+    """Return the exhibits that the campaign's next letter would have. The caller checks access."""
+    return tuple(view for view in load_exhibits(session, campaign_id) if not view.is_for_email)
+
+
 def select_any_exhibit(campaign_id: str) -> sa.Exists:
     """Return an SQL condition that the campaign has an exhibit that was not removed."""
     return sa.exists().where(Exhibit.campaign_id == campaign_id, Exhibit.removed_at.is_(None))
@@ -484,7 +494,7 @@ def is_shared(session: Session, actor: Actor, view: ExhibitView) -> bool:
     """
     if actor.is_staff:
         return view.offered_by is None or actor.may_read_private(view.offered_by)
-    if view.offered_by not in {None, actor.member_id}:
+    if view.is_for_email or view.offered_by not in {None, actor.member_id}:
         return False
     if view.offered_by is None and is_hidden_from(
         session,
@@ -565,6 +575,7 @@ def _to_view(row: Exhibit) -> ExhibitView:
         added_at=row.added_at,
         has_capture_time=has_capture_time,
         is_enclosure=row.is_enclosure,
+        is_for_email=row.is_for_email,
         file_text=row.file_text,
         removed_at=row.removed_at,
     )

@@ -8,7 +8,6 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns.participation import invite_members
-from portal.campaigns.recipient_changes import mark_drafted_for
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
@@ -88,8 +87,6 @@ def send_for_signature(
         session, actor, campaign_id=review.letter.campaign_id, member_ids=member_ids.values(), notify=False
     )
     update_campaign(session, actor, review, strict=choices.strict)
-    if not review.letter.supplements:
-        mark_drafted_for(session, review.letter.campaign_id, None)
     issuers = bind_issuers(review, choices.issuers, member_ids)
     set_options(session, actor, review, choices.letter_options, choices.order_rule, issuers)
     return _start_signing(session, actor, review, member_ids, plan=plan, options=options, note=choices.note)

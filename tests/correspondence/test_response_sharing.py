@@ -17,6 +17,7 @@ from portal.correspondence.escalation.documents import render_document_text
 from portal.correspondence.models import DeliveryChannel
 from portal.correspondence.response_sharing import share_response
 from tests.support.app import client_of
+from tests.support.campaigns import change_recipient
 from tests.support.correspondence.rows import AT as ROWS_AT
 from tests.support.correspondence.rows import record_shared_response, share_file
 from tests.support.scenario import AT
@@ -123,3 +124,14 @@ def test_staff_can_keep_a_passage_and_then_an_unsearchable_file(app_and_letter):
     kept += lxml.html.fromstring(question.text).xpath("//button[.='Keep and continue']/@value")
     click(staff, question, "Keep and continue", keep_passages=kept)
     assert db.read(service.get_response, issued.member(0), response_id=key).file == file
+
+
+def test_drafts_do_not_take_one_recipients_answer_for_that_of_all(issued):
+    change_recipient(issued.scenario.staff, issued.scenario.campaign_id, recipients=["Vega Labs Ltd"])
+    issued.letter = issued.issue_follow_up()
+    met = {demand.number: Assessment.met for demand in issued.run(service.list_issue_demands)}
+    issued.run(record_shared_response, received_at=AT, assessed=met, **OFFER)
+    assert "response received on" not in draft(issued, "regulator")
+    letter = issued.run(escalation.start_follow_up_letter, today=LATE, deadline=LATE + timedelta(days=30))
+    issued.scenario.letter_id = letter.id
+    assert len(list(issued.scenario.publish().document.demands("en"))) == len(met)

@@ -11,6 +11,7 @@ from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, msg_plural, multilingual_message
 from portal.core.i18n.stamps import localize_stamp
+from portal.core.letter.address_blocks import list_all_further_recipients
 from portal.core.letter.addressee import ShortNames
 from portal.core.letter.later_date import get_printed_date
 from portal.core.letter.record import Projection
@@ -61,6 +62,11 @@ class EscalationCase:
         return bool(self.letter["delivery"])
 
     @property
+    def has_several_recipients(self) -> bool:
+        """Whether a letter went to several readers, so that a response may speak for only one of them."""
+        return any(list_all_further_recipients(one.letter["addressee"]) for one in (self, *self.letters))
+
+    @property
     def placeholders(self) -> dict[str, object]:
         """The placeholder values that most messages use."""
         recipients = name_recipients(self.letter["addressee"], self.short_names, has_honorifics=False)
@@ -108,12 +114,15 @@ class EscalationCase:
         return [note] if self.from_template else []
 
 
-def omit_unshared_answers(case: EscalationCase) -> EscalationCase:
-    """Return the case without any response or outcome, if one of its responses is not shared.
+def omit_unusable_answers(case: EscalationCase) -> EscalationCase:
+    """Return the case without any response or outcome, if one is unshared or may not be every recipient's.
 
     The shared ones go too, because the unshared one may have overtaken them.
     """
-    if not (case.chronology and case.chronology.view.unshared_responses):
+    if case.chronology is None:
+        return case
+    is_unattributed = case.has_several_recipients and case.chronology.latest_response
+    if not (is_unattributed or case.chronology.view.unshared_responses):
         return case
     events = tuple(event for event in case.chronology.events if event.kind != "response")
     demands = [replace(one, assessment=Assessment.unanswered, answered_at=None) for one in case.demands]
@@ -124,7 +133,7 @@ def omit_unshared_answers(case: EscalationCase) -> EscalationCase:
 
 def build_public_statement(case: EscalationCase) -> Document:
     """Build a statement on how the addressee responded, which the association may choose to publish."""
-    case = omit_unshared_answers(case)
+    case = omit_unusable_answers(case)
     position = msg(
         "We welcome technology that respects creators’ rights. We expect each of our demands to be met "
         "and remain open to dialogue."
@@ -144,7 +153,7 @@ def build_public_statement(case: EscalationCase) -> Document:
 
 def build_regulator_letter(case: EscalationCase) -> Document:
     """Build the association's own letter to a ministry or regulator, naming only public signatories."""
-    case = omit_unshared_answers(case)
+    case = omit_unusable_answers(case)
     request = [
         msg(
             "We ask you to investigate the conduct described in the enclosed letter, seek an "

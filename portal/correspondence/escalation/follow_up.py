@@ -13,7 +13,7 @@ from portal.correspondence.escalation.documents import (
     EscalationCase,
     build_paragraphs,
     join_sentences,
-    omit_unshared_answers,
+    omit_unusable_answers,
 )
 from portal.correspondence.escalation.narrative import format_day, is_answer_missing
 from portal.document.blocks import LIST_KINDS, OPENING_ID, Entry, Heading, build_sections, list_entries
@@ -36,7 +36,7 @@ def build_follow_up_letter(
     reference identify the demand (`portal.correspondence.case_demands`). The template's
     citations of annexes take their letters from *annexes*, which defaults to a schedule of works.
     """
-    case = omit_unshared_answers(_drop_settled_demands(case))
+    case = omit_unusable_answers(_drop_settled_demands(case))
     annexes = annexes or assign_annex_letters(has_exhibits=False, has_schedule=True)
     original = remove_own_references(document_from_json(case.letter))
     unmet = [status for status in case.demands if status.assessment is not Assessment.met]
@@ -79,7 +79,7 @@ def build_follow_up_letter(
 
 def _drop_settled_demands(case: EscalationCase) -> EscalationCase:
     """Leave out what the shared responses met, if an unshared one keeps the letter from acknowledging it."""
-    if not (case.chronology and case.chronology.view.unshared_responses):
+    if case.has_several_recipients or not (case.chronology and case.chronology.view.unshared_responses):
         return case
     shared = [one for letter in case.chronology.view.issues for one in letter.responses if one.is_shared]
     demands = [

@@ -25,8 +25,9 @@ from portal.correspondence.escalation.suggestions import EscalationStep
 from portal.document.document import Block, Document
 from portal.drafting import follow_ups
 from portal.drafting.composition.brief import brief_from_json
+from portal.drafting.readdressing import restore_address
 from portal.drafting.service import LetterView, load_letter
-from portal.evidence.service import load_exhibits
+from portal.evidence.service import load_letter_exhibits
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
 from portal.letters.register import queries
@@ -79,21 +80,26 @@ def start_follow_up_letter(
 ) -> LetterView:
     """Start a letter that repeats the case's unmet demands, if any. It is edited and signed like any other.
 
-    Raise `Conflict` if every demand is met or `find_follow_up_obstacle` finds one, and `ValidationError` if
-    *deadline* is not in the future.
+    It has the address of the letter that it follows up. Raise `Conflict` if every demand is met or
+    `find_follow_up_obstacle` finds one, and `ValidationError` if *deadline* is not in the future.
     """
     require_permission(actor, Permission.letter_create)
     issue, case = _load_case(session, actor, issue_id, today, zone)
-    if case.demands and all(status.assessment is Assessment.met for status in case.demands):
+    is_met = case.demands and all(status.assessment is Assessment.met for status in case.demands)
+    if is_met and not case.has_several_recipients:
         raise Conflict(msg("All demands have been met."))
     campaigns.lock_campaign(session, issue.campaign_id)
     if obstacle := find_follow_up_obstacle(session, issue):
         raise Conflict(obstacle)
     if deadline <= today:
         raise ValidationError([FieldError("deadline", msg("Enter a date in the future."))])
-    has_exhibits = bool(load_exhibits(session, issue.campaign_id))
+    has_exhibits = bool(load_letter_exhibits(session, issue.campaign_id))
     annexes = campaigns.load_campaign(session, issue.campaign_id).assign_annexes(has_exhibits)
     text = build_follow_up_letter(case, deadline, annexes=annexes)
+    if (
+        campaigns.load_campaign(session, issue.campaign_id).drafted_for is None
+    ):  # Or staff have just edited it.
+        restore_address(session, actor, load_letter(session, issue.letter_id))
     return follow_ups.create_follow_up_letter(session, actor, letter_id=issue.letter_id, text=text)
 
 

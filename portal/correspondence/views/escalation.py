@@ -9,6 +9,7 @@ from portal.campaigns.participation import has_joined
 from portal.campaigns.sharing import list_strings
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
+from portal.core.letter.address_blocks import list_all_further_recipients
 from portal.core.permissions import Permission
 from portal.correspondence import forms, service
 from portal.correspondence.dto import ResponseView
@@ -52,6 +53,11 @@ def steps(campaign_id: str) -> ResponseReturnValue:
         recipients={entry.issue.id: entry.issue.recipient_names for entry in latest},
         why=suggest_escalation_steps(campaign.stage, demands),
         demands=demands,
+        is_joint=any(
+            list_all_further_recipients(one.issue.editions[0].projection["addressee"])
+            for one in view.issues
+            if one.issue.is_in_force
+        ),
         unshared=view.unshared_responses,
         has_removed_names=bool(db.fetch(list_removed_ids, campaign_id)),
         gate=db.read(mandates.get_negotiation_clearance, actor, campaign_id=campaign_id),

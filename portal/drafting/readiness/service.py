@@ -74,7 +74,7 @@ def _build_input(
     brief = briefs.brief_from_json(letter.brief) if letter.from_template else None
     is_follow_up = not letter.origins  # It has its letter's brief, but was not composed from the clauses.
     by_text = holds.load_holds_by_text(session, holds.LETTER_KIND, letter.id)
-    exhibits = frozenset(exhibit.number for exhibit in evidence.load_exhibits(session, campaign.id))
+    exhibits = frozenset(exhibit.number for exhibit in evidence.load_letter_exhibits(session, campaign.id))
     changes, addressee = campaign.annex_changes, get_letter_addressee(session, letter)
     return ReadinessInput(
         document=document,

@@ -104,7 +104,9 @@ def get_wizard_state(session: Session, actor: Actor, *, campaign_id: str) -> Wiz
     context = WizardContext(
         title=campaign.title,
         addressee=campaign.addressee,
-        exhibits=tuple(_exhibit_to_json(exhibit) for exhibit in evidence.load_exhibits(session, campaign_id)),
+        exhibits=tuple(
+            _exhibit_to_json(exhibit) for exhibit in evidence.load_letter_exhibits(session, campaign_id)
+        ),
         members=_load_members(session, actor),
         clauses=tuple(clause for clause in clauses if check_clause_usable(clause, actor.at.date()) is None),
         jurisdictions=tuple(parts.get(WizardStep.law, {}).get("jurisdictions", ())),

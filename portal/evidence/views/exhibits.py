@@ -121,6 +121,7 @@ def new(campaign_id: str) -> ResponseReturnValue:
                 actor,
                 campaign_id=campaign_id,
                 files=get_exhibit_store(),
+                is_for_email=bool(issue_id),
                 **form.read_exhibit(),
             )
             message = msg("Exhibit %(n)s added.", n=exhibit.number)

@@ -14,7 +14,7 @@ from portal.core.letter.record import FullRecord
 from portal.core.letter.statements import is_statement
 from portal.drafting.composition.brief import Publication
 from portal.evidence.printing import get_printed_details
-from portal.evidence.service import ExhibitView, load_exhibits, map_exhibit_texts
+from portal.evidence.service import ExhibitView, load_letter_exhibits, map_exhibit_texts
 from portal.letters.preflight.findings import Finding
 from portal.letters.record.redaction import list_member_names
 from portal.lib.mentions import Mention, Term, TermIndex
@@ -54,7 +54,7 @@ def note_mentions(
     if full["exhibits"] and prints_exhibits_as_shown(session, campaign_id):
         printed = quote_exhibits(list_printed_exhibits(session, campaign_id))
         unprinted = TermIndex(secret, [*parties, *public], printed)
-        exhibits = [one for one in load_exhibits(session, campaign_id) if not one.offered_by]
+        exhibits = [one for one in load_letter_exhibits(session, campaign_id) if not one.offered_by]
         hidden = [
             one
             for one in exhibits

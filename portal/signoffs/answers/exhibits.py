@@ -68,7 +68,7 @@ def list_letter_exhibits(
         and campaigns.get_campaign_assurance(session, campaign_id) is Assurance.standard
     )
     views = {view.number: view for view in evidence.load_exhibits(session, campaign_id, include_removed=True)}
-    current = {view.number for view in evidence.load_exhibits(session, campaign_id)}
+    current = {view.number for view in evidence.load_letter_exhibits(session, campaign_id)}
     listed = []
     for printed in frame["exhibits"]:
         view, is_removed = views[printed["number"]], printed["number"] not in current

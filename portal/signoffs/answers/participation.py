@@ -20,7 +20,7 @@ from portal.drafting import service as drafting
 from portal.drafting.discussion import comments
 from portal.drafting.sent_drafts import map_last_drafts
 from portal.drafting.visibility import Audience
-from portal.evidence.service import load_exhibits
+from portal.evidence.service import load_letter_exhibits
 from portal.identity.login.emailed_codes import CODE_LIFETIME
 from portal.members.registry.service import get_association
 from portal.signoffs import tally
@@ -308,7 +308,7 @@ def _list_stage_exhibits(session: Session, actor: Actor, stage: Stage) -> list[L
     """Return the exhibits of a round or, for a draft, those that a round would freeze now."""
     if stage.round:
         return list_letter_exhibits(session, actor, stage.campaign_id, stage.round.frame)
-    if not (stage.takes_comments and load_exhibits(session, stage.campaign_id)):
+    if not (stage.takes_comments and load_letter_exhibits(session, stage.campaign_id)):
         return []
     frame = build_frame(session, system_actor(actor.at), drafting.load_letter(session, stage.letter_id), ())
     return list_letter_exhibits(session, actor, stage.campaign_id, frame)

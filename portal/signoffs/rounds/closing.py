@@ -25,6 +25,7 @@ from portal.core.i18n.messages import join_messages, msg
 from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
 from portal.drafting import service as drafting
+from portal.drafting.readdressing import restore_issued_address
 from portal.members.invitations.officers import remind_invited_officers
 from portal.members.seats.service import list_active_seats
 from portal.signoffs import emails, tally
@@ -311,12 +312,15 @@ def abandon_letter(session: Session, actor: Actor, *, letter_id: str, notify: bo
     """
     require_permission(actor, Permission.letter_abandon)
     letter = drafting.load_letter(session, letter_id)
+    drafting.lock_letter_campaign(session, letter_id)
     query = sa.select(Round.id).where(Round.letter_id == letter_id).order_by(Round.number)
     # Lock rounds before the letter, as elsewhere. This also waits for an issuance that holds a carried round.
     rows = [db.lock_row(session, Round, round_id) for round_id in session.scalars(query).all()]
     if any(row.frozen_at is not None for row in rows):
         raise Conflict(msg("The letter already has a reference number and cannot be discarded."))
     drafting.mark_letter_abandoned(session, actor, letter_id=letter_id)
+    if letter.is_editable:
+        restore_issued_address(session, actor, letter.campaign_id)
     if notify and all(row.state is not RoundState.open for row in rows):
         emails.notify_draft_discarded(session, actor, letter_id, letter.title)
     for row in rows:

@@ -148,7 +148,9 @@ def _describe_letter(
         "delivery": dict(letter.brief.get("delivery") or {}),
         **build_option_keys(options, letter.brief),
         "order": str(campaign.order_rule),
-        "exhibits": [_describe_exhibit(view) for view in evidence.load_exhibits(session, letter.campaign_id)],
+        "exhibits": [
+            _describe_exhibit(view) for view in evidence.load_letter_exhibits(session, letter.campaign_id)
+        ],
     }
     if not campaign.collects_works:
         frame["schedule"] = False
@@ -314,7 +316,9 @@ def list_changed_exhibits(session: Session, campaign_id: str, frame: Frame) -> l
     if "supplements" in frame:
         return []
     frozen = {exhibit["number"]: exhibit for exhibit in frame["exhibits"]}
-    current = {view.number: _describe_exhibit(view) for view in evidence.load_exhibits(session, campaign_id)}
+    current = {
+        view.number: _describe_exhibit(view) for view in evidence.load_letter_exhibits(session, campaign_id)
+    }
     return sorted(number for number in frozen | current if frozen.get(number) != current.get(number))
 
 

@@ -15,6 +15,7 @@ from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.annex_changes import clear_annex_changes
 from portal.campaigns.participation import invite_members, list_participants
+from portal.campaigns.recipient_changes import mark_drafted_for
 from portal.core.actor import Actor, require_permission
 from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
@@ -124,6 +125,7 @@ def open_round(
     )
     if not letter.supplements:
         clear_annex_changes(session, letter.campaign_id)
+        mark_drafted_for(session, letter.campaign_id, None)
     if pause_at_deadline and not letter.supplements:
         row.decision_days = _DECISION_DAYS
     return _record_opening(session, actor, row, [line.member_id for line in lines], notify=notify)
