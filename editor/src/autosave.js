@@ -10,7 +10,7 @@ const MAX_KEEPALIVE_BYTES = 60_000; // Browsers drop larger requests when the pa
 export function startAutosave(form) {
   const unsaved = new Map();
   const status = document.getElementById("kept");
-  const recipient = [...form.querySelectorAll("#recipient :is(input, textarea)")];
+  const recipient = [...form.querySelectorAll("#recipient textarea")];
   const controls = form.querySelectorAll("details :is(input, select, textarea)");
   const savedValues = new Map([...controls].map((field) => [field, field.value]));
   let unanswered = null; // A save that the server may have stored. Repeating it returns the new version.

@@ -25,6 +25,11 @@ class OtherRecipientError(ValidationError):
         super().__init__([FieldError(QUESTION_FIELD, msg("A letter to someone else needs a new case."))])
 
 
+def needs_answer(session: Session, campaign_id: str) -> bool:
+    """Return whether a changed address raises the question, as signers or another letter rely on it."""
+    return bool(list_sent_addressees(session, campaign_id)) or count_letters(session, campaign_id) > 1
+
+
 def record_address_change(
     session: Session, row: Campaign, addressee: Addressee, *, is_same_recipient: bool | None
 ) -> None:
@@ -34,7 +39,7 @@ def record_address_change(
     """
     if not is_same_address(row.addressee, addressee):
         sent, count = list_sent_addressees(session, row.id), count_letters(session, row.id)
-        if is_same_recipient is None and (sent or count > 1):
+        if is_same_recipient is None and needs_answer(session, row.id):
             message = msg("The address has changed. Say whether the recipient is the same.")
             raise ValidationError([FieldError(QUESTION_FIELD, message)])
         if not is_same_recipient:

@@ -84,11 +84,6 @@ class CampaignView:
     is_email_outdated: bool = False
     short_names: ShortNames = field(default_factory=dict)
 
-    @property
-    def has_several_recipients(self) -> bool:
-        """Whether a letter of the case was sent for signature to someone other than its recipients."""
-        return bool(self.former_recipients)
-
     def get_recipient_group(self, printed: Addressee) -> int:
         """Return the number, from 1, of the former recipient of a *printed* address, or 0 for the case's."""
         groups = enumerate(self.former_recipients, 1)

@@ -27,7 +27,7 @@ from portal.campaigns.participation import (
     list_participants,
     may_answer_invitation,
 )
-from portal.campaigns.recipient_changes import QUESTION_FIELD, OtherRecipientError
+from portal.campaigns.recipient_changes import QUESTION_FIELD, OtherRecipientError, needs_answer
 from portal.campaigns.service import STAGE_LABELS
 from portal.campaigns.sharing import is_hidden, is_withheld
 from portal.core.actor import Actor
@@ -130,6 +130,7 @@ def edit(campaign_id: str) -> ResponseReturnValue:
         campaign=campaign,
         problems=form.problems,
         preview=preview,
+        asks_recipient=db.fetch(needs_answer, campaign_id),
         block_languages=list_block_languages(campaign.addressee),
     )
     return page, form.status_code

@@ -39,7 +39,7 @@ def load_earlier_addresses(
 ) -> EarlierAddresses:
     """Return the addresses for a letter, from the *deliveries* that its case has attempted, oldest first.
 
-    If the case has several recipients, To starts empty, and only emails with this printed address count.
+    If letters were issued to several recipients, To starts empty, and only emails with this address count.
     """
     campaign = campaigns.load_campaign(session, issue.campaign_id)
     printed = issue.editions[0].projection["addressee"]
@@ -49,7 +49,8 @@ def load_earlier_addresses(
         for one in deliveries
         if is_same_address(issues[one.issue_id].editions[0].projection["addressee"], printed)
     ]
-    counted = same_address if campaign.has_several_recipients else deliveries
+    has_several_recipients = len({one.recipient_group for one in issues.values()}) > 1
+    counted = same_address if has_several_recipients else deliveries
     emails = [one for one in counted if one.subject and not one.failed_at]
     last = {address_key(one.to_text): one for one in emails}
     failed = {address_key(one.to_text) for one in deliveries if one.subject and one.failed_at}
@@ -58,7 +59,7 @@ def load_earlier_addresses(
         stored = None
     first = _find_first_delivery([one for one in same_address if not one.is_copy])
     to = [one.to_text for one in first if one.subject]
-    if campaign.has_several_recipients:
+    if has_several_recipients:
         to = []
     elif stored and not to and campaign.get_stored_email(printed):
         to = [stored]

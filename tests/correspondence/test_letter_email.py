@@ -409,11 +409,6 @@ def test_to_is_filled_in_only_for_exactly_the_same_printed_address(office):
     update_campaign(office, is_email_outdated=True)
     assert (load(edited).to, load(edited).stored, list(load(edited).last)) == ([], desk, [TO])
     assert f"stored with the campaign: {desk}" in office.read(office.path)
-    update_campaign(office, is_email_outdated=False, former_recipients=[[edited]])
-    assert [(load(one).to, load(one).confidential_readers) for one in (printed, edited)] == [
-        ([], {TO}),
-        ([], set()),
-    ]
 
 
 def test_later_addressees_and_copies_are_one_offs(office):

@@ -12,8 +12,10 @@ from portal.core.errors import Conflict, NotFound
 from portal.correspondence import chronology, service
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import ManualDelivery
+from portal.correspondence.email_draft import build_draft
 from portal.correspondence.escalation import documents
 from portal.correspondence.escalation import service as escalation
+from portal.correspondence.letter_email import LetterEmail, send_letter
 from portal.correspondence.models import DeliveryChannel
 from tests.support.app import client_of
 from tests.support.campaigns import move_to_recipient
@@ -148,3 +150,12 @@ def test_mandate_page_names_every_recipient_to_which_a_term_sheet_can_go(app_and
     issued.issue_to(MINISTRY, 0)
     page = client_of(app, issued.member(2)).get(f"/campaigns/{issued.scenario.campaign_id}/mandate").text
     assert [page.count(f"<li>{name}</li>") for name in (first, MINISTRY)] == [1, 1]
+
+
+def test_to_starts_empty_once_two_recipients_have_an_issued_letter(issued):
+    installation = {"installation": issued.installation}
+    issued.run(send_letter, email=LetterEmail(to=["legal@recipient.example"]), **installation)
+    assert issued.run(build_draft, again=True, **installation).to == ["legal@recipient.example"]
+    second = issued.issue_to(MINISTRY, 0)
+    for issue in (issued.letter, second):
+        assert issued.run(build_draft, issue_id=issue.id, again=True, **installation).to == []

@@ -122,7 +122,12 @@ class Team:
         self.accepted, self.undo = set(), {}
         self.recipient = {"office": "Berth Office 1", "address": "2 Quay Street"}
         url, values = Page(draft.staff.get(f"{draft.path}/edit")).read_button("Save")
-        assert draft.staff.post(url, data=values | {"block_en": self.block}).status_code == 303
+        assert (
+            draft.staff.post(
+                url, data=values | {"block_en": self.block, "is_same_recipient": "yes"}
+            ).status_code
+            == 303
+        )
         self.editors = [client.get(f"{draft.path}/edit") for client in self.staff]
         self.files = [draft.download(client) for client in self.staff]
 
@@ -196,7 +201,7 @@ class Team:
         assert page.status_code in {200, 409}
         if page.status_code == 200:
             url, values = Page(page).read_button("Save")
-            page = self.staff[who].post(url, data=values)
+            page = self.staff[who].post(url, data=values | {"is_same_recipient": "yes"})
             assert page.status_code == 303 or (edit.kind == "readdress" and "Someone else" in page.text)
         else:
             self.insist(who, page, edit)
@@ -222,7 +227,12 @@ class Team:
         name = list(self.recipient)[pick % 2]
         self.recipient[name] = re.sub(r"\d+", str(next(self.numbers)), self.recipient[name])
         url, values = Page(self.staff[who].get(f"{self.draft.path}/edit")).read_button("Save")
-        assert self.staff[who].post(url, data=values | {"block_en": self.block}).status_code == 303
+        assert (
+            self.staff[who]
+            .post(url, data=values | {"block_en": self.block, "is_same_recipient": "yes"})
+            .status_code
+            == 303
+        )
 
     def readdress_in_word(self, who, _kind, pick):
         name, word = list(self.recipient)[pick % 2], self.files[who]

@@ -134,6 +134,8 @@ def record_partial_response_and_draft_follow_up(coalition: Coalition) -> None:
     for choice in staff.page.get_by_label("Partly met").all():
         choice.check()
     staff.clicks("Record response")
+    staff.clicks("Share with signatories")
+    staff.clicks("Share with signatories")
     staff.clicks("Next steps")
     staff.sees("Recommended")
     staff.clicks("Prepare follow-up letter")

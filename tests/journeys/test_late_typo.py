@@ -85,6 +85,7 @@ def correct_letter(journey, officer):
     officer.page.locator("#recipient > summary").click()
     field = officer.page.locator("#recipient [name=block_en]")
     field.fill(field.input_value().replace("Clark", "Clarke").replace("113", "131"))
+    officer.tick("Yes, the recipient is the same")
     officer.axe = True
     officer.press("Save and continue")
     officer.axe = False

@@ -159,6 +159,7 @@ def run_copy(journey, secretary):
     secretary.page.keyboard.insert_text(COPY)
     rewrite(secretary, "Text in English", "January", "We can meet in March.")
     secretary.press("Save and continue")
+    secretary.tick("These lines are right for the new address")
     secretary.press("Send for signature")
     check_counts(secretary, SEND_COPY)
 

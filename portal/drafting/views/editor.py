@@ -10,7 +10,7 @@ from flask.typing import ResponseReturnValue
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns.recipient_changes import OtherRecipientError
+from portal.campaigns.recipient_changes import OtherRecipientError, needs_answer
 from portal.campaigns.service import load_campaign, lock_campaign
 from portal.campaigns.views import write_to_someone_else
 from portal.core.actor import Actor
@@ -156,6 +156,7 @@ def _edit_text(
         letter=view,
         form=form,
         language_choices=choices,
+        asks_recipient=db.fetch(needs_answer, view.campaign_id),
         is_being_signed=view.latest is not None and is_being_signed_hook()(view.id),
         **context,
     )

@@ -2,6 +2,7 @@
 
 import io
 from dataclasses import replace
+from functools import partial
 
 import pytest
 
@@ -14,11 +15,13 @@ from portal.drafting import service as drafting
 from portal.drafting.working_copy import get_working_copy
 from portal.evidence import service as evidence
 from portal.sending.drafts import list_signers
+from portal.signoffs.rounds.closing import abandon_letter
 from portal.web.installation import current_files
 from tests.api.scenario import create_api_client
 from tests.support.app import client_of
 from tests.support.campaigns import change_recipient
 from tests.support.client import Browser
+from tests.support.pdf_files import make_pdf
 from tests.support.scenarios.office import JANE, YAMADA
 from tests.support.sending.link_visitor import LinkVisitor
 
@@ -97,7 +100,7 @@ def test_changing_back_makes_the_former_recipient_current_again(staff, office):
     office.send()
     for address in (ADDRESS, "Ministry"):
         edit_address(staff, office.letter, address, is_same_recipient="no")
-    assert not load_case(office.letter).has_several_recipients
+    assert not load_case(office.letter).former_recipients
 
 
 @pytest.mark.variation
@@ -149,6 +152,41 @@ def test_both_files_reach_the_new_case(staff, office):
     )
     letter = find_letter(staff.press("Continue", is_same_recipient="no").press("Continue"))
     assert load_case(letter).addressee["blocks"]["ja"]["lines"] == ["ベガ株式会社 御中"]
+
+
+def test_address_of_a_discarded_draft_does_not_outlive_it(app_and_letter):
+    _, issued = app_and_letter
+    scenario = issued.scenario
+    scenario.start_follow_up()
+    letter = db.fetch(drafting.load_letter, scenario.letter_id)
+    before = get_block(load_case(letter).addressee, "en")
+    change_recipient(scenario.staff, scenario.campaign_id, names={"en": "Vega Labs"}, cc=["Ida Clerk"])
+    db.run(abandon_letter, scenario.staff, letter_id=letter.id)
+    assert (get_block(load_case(letter).addressee, "en"), load_case(letter).drafted_for) == (before, None)
+
+
+@pytest.mark.variation
+def test_follow_up_has_the_address_of_the_letter_that_it_follows(app_and_letter):
+    _, issued = app_and_letter
+    change = partial(change_recipient, issued.scenario.staff, issued.scenario.campaign_id)
+    issued.issue_follow_up(edit=partial(change, person={"en": "Dana Roe"}))
+    first, third = (
+        one.editions[0].projection["addressee"] for one in (issued.letter, issued.issue_follow_up())
+    )
+    assert get_block(third, "en") == get_block(first, "en")
+
+
+def test_pdf_for_one_email_is_in_no_later_letter_and_hidden_from_members(app_and_letter):
+    app, issued = app_and_letter
+    scenario = issued.scenario
+    staff = Staff(client_of(app, scenario.staff))
+    staff.open(f"/campaigns/{scenario.campaign_id}/exhibits/new?email={issued.letter.id}")
+    staff.submit(title_en="Counter-proposal", file=(io.BytesIO(make_pdf("We offer a licence.")), "offer.pdf"))
+    assert "added." in staff.text
+    seen = db.read(evidence.list_exhibits, issued.member(0), campaign_id=scenario.campaign_id)
+    assert "Counter-proposal" not in str(
+        [*seen, *(one.projection for one in issued.issue_follow_up().editions)]
+    )
 
 
 def test_another_letter_does_not_readdress_an_unissued_one(staff, office):

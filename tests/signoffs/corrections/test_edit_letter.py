@@ -340,7 +340,7 @@ def test_exhibit_added_during_signing_is_sent_without_rewording_the_letter(vote)
 
 def submit_editor(vote, page, **changes):
     (form,) = lxml.html.fromstring(page).xpath("//form[.//*[@name='saved_recipient']]")
-    data = read_form(form) | changes
+    data = read_form(form) | {"is_same_recipient": "yes", **changes}
     return vote.site.client(vote.staff).post(f"{vote.draft}/edit", data=data, follow_redirects=True).text
 
 
@@ -414,6 +414,7 @@ def test_greeting_with_the_old_name_is_pointed_out(office_site, person, is_repor
 def save_settings(vote, **changes):
     path = f"/campaigns/{vote.round.campaign_id}/edit"
     (form,) = lxml.html.fromstring(vote.site.get(vote.staff, path)).xpath("//form[.//*[@name='address']]")
+    changes.setdefault("is_same_recipient", "no")
     saved = vote.site.client(vote.staff).post(path, data=read_form(form) | changes, follow_redirects=True)
     assert "Letter settings saved" in saved.text
     return saved.text
@@ -432,7 +433,14 @@ def test_other_recipient_is_sent_by_asking_everyone_again(vote):
     assert changed in review
     assert "all signers will need to sign again" in review
     earlier, deadline = read_mail(JANE), f"{first.deadline:%Y-%m-%dT%H:%M}"
-    vote.site.post(vote.staff, f"{vote.draft}/review", send="1", deadline=deadline, officers_needed="1")
+    vote.site.post(
+        vote.staff,
+        f"{vote.draft}/review",
+        send="1",
+        deadline=deadline,
+        officers_needed="1",
+        accept_address="y",
+    )
     [email] = [email for email in read_mail(JANE) if email not in earlier]
     assert email.startswith("The letter has changed: please review and sign")
     assert changed in email
