@@ -28,7 +28,7 @@ from portal.correspondence.earlier_addresses import EarlierAddresses, load_earli
 from portal.correspondence.edition_email import EditionEmail, build_edition_email
 from portal.correspondence.models import Delivery, DeliveryState, Response
 from portal.correspondence.service import get_correspondence_issue
-from portal.drafting.imports.head_order import find_delivery_email
+from portal.drafting.imports.head_order import list_delivery_emails
 from portal.identity.people.email_addresses import address_key
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
@@ -203,13 +203,13 @@ def _propose_to(addresses: EarlierAddresses, unsent: Sequence[DeliveryView]) -> 
 
 
 def find_printed_address(draft: EmailDraft) -> str:
-    """Return the email address in the letter's head, for a first email. It is a guess for staff to check."""
+    """Return the email addresses in the letter's head, for a first email. Staff check this guess."""
     record = draft.issue.editions[0].projection
     address, sections = (
         list_block_lines(record["addressee"], draft.language),
         get_own_sections(record, draft.language),
     )
-    return "" if draft.earlier or draft.has_gone_out else find_delivery_email(address, sections)
+    return "" if draft.earlier or draft.has_gone_out else ", ".join(list_delivery_emails(address, sections))
 
 
 def propose_email(draft: EmailDraft) -> dict[str, Any]:

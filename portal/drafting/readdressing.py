@@ -44,15 +44,19 @@ def _remove_agent(letter: service.LetterView, printed: Addressee) -> Addressee:
 def restore_address(session: Session, actor: Actor, letter: service.LetterView) -> None:
     """Give the case the address and copies of an issued *letter*, unless a draft has the present ones.
 
-    Staff have said that every address in the case is the same recipient's. The caller locks the campaign.
+    Staff have said that both are the same recipient's, unless the letter is to a former one. The caller locks
+    the campaign.
     """
     campaign = campaigns.load_campaign(session, letter.campaign_id)
+    sealed = find_issued_addressee(session, letter.id, None)
+    if sealed is None or campaign.get_recipient_group(sealed):
+        return
     printed = get_letter_addressee(session, letter)
     is_unchanged = is_same_address(printed, campaign.addressee) and list_all_copies(
         printed
     ) == list_all_copies(campaign.addressee)
     letters = service.list_letters(session, actor, campaign_id=campaign.id)
-    if not (is_unchanged or campaign.former_recipients or any(one.is_editable for one in letters)):
+    if not (is_unchanged or any(one.is_editable for one in letters)):
         addressee: Addressee = {
             "recipients": [],
             "cc": [],

@@ -1,6 +1,8 @@
 """Review's questions about the address: a language that lacks one, and lines written for an earlier one."""
 
+import re
 from dataclasses import dataclass
+from typing import Final
 
 from sqlalchemy.orm import Session
 
@@ -13,6 +15,11 @@ from portal.drafting.address_edits import get_editable_blocks, save_addressee
 from portal.drafting.imports.head_order import find_salutation, map_head_blocks
 from portal.drafting.imports.parts import Part
 from portal.sending.review import Review
+
+_GREETS_NOBODY: Final = re.compile(
+    r"(?:dear sirs|dear sir(?: or |/)madam|to whom it may concern|ladies and gentlemen)[,:]?",
+    re.IGNORECASE,
+)
 
 
 @dataclass(frozen=True)
@@ -69,4 +76,4 @@ def list_carried_lines(session: Session, review: Review) -> list[str]:
         if code != "ja" and (salutation := find_salutation(sections)):
             blocks.append(salutation)
         lines += [to_plain_text(block.text) for block in blocks]
-    return list(dict.fromkeys(lines))
+    return [line for line in dict.fromkeys(lines) if not _GREETS_NOBODY.fullmatch(line)]

@@ -74,14 +74,14 @@ def find_salutation(sections: Sequence[Section]) -> Block | None:
     return next(marked, None) or next(guessed, None)
 
 
-def find_delivery_email(address: Sequence[str], sections: Sequence[Section]) -> str:
-    """Return the first email address in a line such as "By email: …", unless that line names a copy.
+def list_delivery_emails(address: Sequence[str], sections: Sequence[Section]) -> list[str]:
+    """Return the first email address in each line such as "By email: …", unless that line names a copy.
 
     The line is in the inside *address*, or elsewhere in the head.
     """
     lines = [*address, *(p.line for block in map_head_blocks(sections) for p in split_passages([block]))]
     matches = (_EMAIL.search(line) for line in lines if DELIVERY.match(line) and not _COPY.search(line))
-    return next((match[0] for match in matches if match), "")
+    return list(dict.fromkeys(match[0] for match in matches if match))
 
 
 def _make_paragraph(passage: Passage) -> Passage:

@@ -15,7 +15,7 @@ from portal.drafting.docx.package import DocxParts
 from portal.drafting.docx.structure import W
 from portal.drafting.imports.addressees import detect_addressee
 from portal.drafting.imports.docx import read_docx
-from portal.drafting.imports.head_order import find_delivery_email
+from portal.drafting.imports.head_order import list_delivery_emails
 from portal.drafting.imports.html import read_html
 from portal.drafting.imports.letterhead import Letterhead
 from portal.drafting.imports.losses import Loss
@@ -382,4 +382,9 @@ def test_delivery_line_joins_the_address_and_the_salutation_keeps_its_place(read
     document = imported.to_document("")
     assert document.subject_style == {"en": SubjectStyle.re}
     assert [block.kind for block in document.iter_blocks("en")] == ["salutation", "paragraph"]
-    assert find_delivery_email(imported.recipient_lines, document.sections["en"]) == "ann@locks.example"
+    assert list_delivery_emails(imported.recipient_lines, document.sections["en"]) == ["ann@locks.example"]
+
+
+def test_each_recipient_has_its_own_delivery_line():
+    lines = ["Lock Trust", "By email: ann@locks.example", "", "Weir Board", "By email: bo@weirs.example"]
+    assert list_delivery_emails(lines, ()) == ["ann@locks.example", "bo@weirs.example"]

@@ -8,6 +8,7 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.models import Campaign
 from portal.campaigns.secrets import RECIPIENT, SecretSearch, find_secrets
 from portal.campaigns.sources import list_linked_ids
 from portal.core.letter.address_blocks import get_block
@@ -22,6 +23,7 @@ from tests.support.app import client_of
 from tests.support.campaigns import change_recipient
 from tests.support.client import Browser
 from tests.support.pdf_files import make_pdf
+from tests.support.rows import update
 from tests.support.scenarios.office import JANE, YAMADA
 from tests.support.sending.link_visitor import LinkVisitor
 
@@ -159,6 +161,7 @@ def test_address_of_a_discarded_draft_does_not_outlive_it(app_and_letter):
     scenario = issued.scenario
     scenario.start_follow_up()
     letter = db.fetch(drafting.load_letter, scenario.letter_id)
+    update(Campaign, former_recipients=[[{"names": {"en": "Mistyped Ltd"}}]])
     before = get_block(load_case(letter).addressee, "en")
     change_recipient(scenario.staff, scenario.campaign_id, names={"en": "Vega Labs"}, cc=["Ida Clerk"])
     db.run(abandon_letter, scenario.staff, letter_id=letter.id)
@@ -304,3 +307,12 @@ def test_program_must_say_whether_the_recipient_is_the_same(app_and_letter, way)
     assert read_address(letter) != VEGA
     assert send(is_same_recipient=True).status_code < 300
     assert read_address(letter) == VEGA
+
+
+@pytest.mark.variation
+def test_salutation_that_names_nobody_needs_no_confirmation(staff, office):
+    office.edit("Dear Minister", "Dear Sir or Madam")
+    office.send()
+    edit_address(staff, office.letter, is_same_recipient="no")
+    assert list_carried_lines(staff, office.letter) == []
+    assert staff.press("Send for signature").path.startswith("/rounds/")
