@@ -14,7 +14,7 @@ _COPIED_FIELDS: Final = ("title", "note", "url", "prompt", "product", "work", "f
 
 
 def list_own_exhibits(session: Session, actor: Actor, campaign_id: str) -> list[service.ExhibitView]:
-    """Return the exhibits that staff gave the case's letters. A member gave its evidence for that case alone."""
+    """Return staff's exhibits of the case's letters. A member gave its evidence for that case alone."""
     exhibits = service.list_exhibits(session, actor, campaign_id=campaign_id)
     return [exhibit for exhibit in exhibits if not (exhibit.offered_by or exhibit.is_for_email)]
 

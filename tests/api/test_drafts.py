@@ -15,8 +15,8 @@ from tests.support.drafting.letters import ENGLISH, FINISHED, export_to_word, im
 from tests.support.pdf_files import make_pdf
 
 
-def create(api, **body):
-    campaign_id = scenario.list_path_values()["campaign_id"][0]
+def create(api, campaign_id=None, **body):
+    campaign_id = campaign_id or scenario.list_path_values()["campaign_id"][0]
     return api.post(f"/api/v1/campaigns/{campaign_id}/drafts", json=body)
 
 
@@ -42,12 +42,17 @@ def test_markdown_and_word_sources_create_the_same_draft_text(api):
 
 @pytest.mark.variation
 def test_draft_reports_assignments_and_accepts_corrected_parts(api):
-    parts = [block["part"] for block in create(api, markdown=FINISHED).json["assignments"]]
+    case = api.post(
+        "/api/v1/campaigns", json={"title": {"en": "Fees"}, "addressee": {"names": {"en": "Port"}}}
+    )
+    parts = [block["part"] for block in create(api, case.json["id"], markdown=FINISHED).json["assignments"]]
     assert parts[:4] == ["date", "legend", "recipient", "subject"]
-    draft = create(api, markdown=FINISHED, parts=["reference", *parts[1:3], "body", *parts[4:]]).json
+    draft = create(
+        api, case.json["id"], markdown=FINISHED, parts=["reference", *parts[1:3], "body", *parts[4:]]
+    ).json
     assert "4 May 2026 {.reference}" in api.get(f"/api/v1/drafts/{draft['id']}/text").json["texts"]["en"]
     assert draft["notices"][-1]["code"] == "no_subject"
-    assert create(api, markdown=FINISHED, parts=parts[1:]).status_code == 422
+    assert create(api, case.json["id"], markdown=FINISHED, parts=parts[1:]).status_code == 422
 
 
 @pytest.mark.variation

@@ -158,6 +158,8 @@ class _Filling:
             options = [decision for decision in decisions if decision in options]  # A supporter has fewer.
             if control.default[0] not in options:
                 return [self.random.choice(options)]
+        if control.name in {"is_same_recipient", "accept_address"}:  # These walks only correct an address.
+            return options[:1]
         if control.name == "roles":
             return ["officer"]
         if _NEVER_CHANGED.search(control.name) or not options:
