@@ -111,7 +111,7 @@ def record_emailed_yes(journey, secretary, company):
     secretary.page.set_viewport_size(PHONE)
     secretary.take_counts()
     secretary.press(f"Record answer ({company})")
-    assert len(secretary.page.locator("main").inner_text().split()) <= 150
+    assert len(secretary.page.locator("main").inner_text().split()) <= 145
     secretary.fill("Representative’s job title (optional)", "Director")
     secretary.fill("Paste the email or a call note", "Yes, add us.")
     journey.choose_naming(secretary, company)

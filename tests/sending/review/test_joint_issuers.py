@@ -45,7 +45,7 @@ def validate(office, view, answer):
 def test_joint_issuer_survives_circulation_campaign_edit_and_revision(office_site, office):
     press(office_site, open_review(office_site), 303, circulate="1", issuers=AOZORA)
     (member_id,) = set(office.column("SELECT id FROM member")) - set(office.members.values())
-    edit = {"title_en": "T", "addressee_en": "A", "order_rule": "gojuon", "signatory_style": "names"}
+    edit = {"title_en": "T", "addressee_en": "Ministry", "order_rule": "gojuon", "signatory_style": "names"}
     office_site.post(office.staff, f"/campaigns/{office.letter.campaign_id}/edit", **edit)
     press(office_site, office_site.get(office.staff, f"/drafts/{office.letter.id}/review"), 303, send="1")
     page = reopen_review(office_site)

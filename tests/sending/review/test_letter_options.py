@@ -89,7 +89,7 @@ def test_sending_freezes_letter_options(office_site, office):
     staff, campaign_id = office.staff, office.letter.campaign_id
     round_id = press(office_site, open_review(office_site), 303, send="1", **OPTIONS).rpartition("/")[2]
     office_site.post(
-        staff, f"/campaigns/{campaign_id}/edit", title_en="T", addressee_en="A", order_rule="gojuon"
+        staff, f"/campaigns/{campaign_id}/edit", title_en="T", addressee_en="Ministry", order_rule="gojuon"
     )
     assert db.read(campaigns.get_campaign, staff, campaign_id).letter_options.numbered, (
         "an old form keeps them"

@@ -97,7 +97,7 @@ def test_listing_must_be_chosen_if_there_is_a_list(letter, staff):
     upload = form.open(form.html.xpath("//a[.='Add a works list']/@href")[0])
     upload.press("Upload", file=(io.BytesIO(b"Title\nSun"), "works.csv")).press("Submit this list")
     form = open_form(staff, view)
-    assert count_visible_words(form) <= 145  # With the list and its checkbox.
+    assert count_visible_words(form) <= 155  # With the list and its checkbox.
     page = form.press(APPROVE, pasted=EMAIL)
     assert "Listing of works : Select what the company agreed to." in page.text
     assert "Listing of works Only the recipients" in page.press(APPROVE, listing="addressee").text

@@ -86,7 +86,7 @@ def test_sending_is_rejected_if_content_changed_since_review(site, changed):
     CHANGES[changed](site.scenario)
     page = press(site, page, 409, send="1")
     assert not db.fetch(list_letter_rounds, site.scenario.letter_id)
-    press(site, page, 303, send="1")
+    press(site, page, 303, send="1", accept_address="y")
 
 
 # --- Officers and permissions ---
