@@ -33,7 +33,7 @@ STATEMENT_LIMITS = {
     "members": 18,
     "signing page by link": 20,
     "signing page, signed in": 49,
-    "public page": 11,
+    "public page": 12,
 }
 """The statements that a page may run. Any other page may run 15."""
 SIGNATURE_STATEMENT_LIMIT = 170

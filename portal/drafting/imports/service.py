@@ -23,10 +23,10 @@ from portal.document.blocks import list_entries
 from portal.document.document import LANGUAGE, MAX_SUBJECT, Block, BlockKind, Document, Section, SubjectStyle
 from portal.document.head_lines import remove_own_references
 from portal.document.inline import to_plain_text
-from portal.document.plain_text import SourceParser, parse_document
+from portal.document.plain_text import SourceParser
 from portal.document.validation import validate_document
 from portal.drafting import service, working_copy
-from portal.drafting.finished_pdf import attach_pdf, store_pdf
+from portal.drafting.finished_pdf import store_pdf
 from portal.drafting.images import store_images
 from portal.drafting.imports.conventions import SUBJECT_LABEL
 from portal.drafting.imports.letterhead import NO_LETTERHEAD, Letterhead
@@ -216,12 +216,7 @@ def copy_letter(session: Session, actor: Actor, *, campaign_id: str, letter_id: 
     if not original.is_editable and (latest := service.load_latest_revision(session, letter_id)):
         document = latest.document
     else:
-        copy = working_copy.get_working_copy(session, actor, letter_id=letter_id)
-        document = parse_document(
-            original.languages, original.prevails, {code: copy[code].text for code in copy}
-        )
-        if original.pdf_file:
-            document = attach_pdf(session, document, original.pdf_file)
+        document = working_copy.parse_working_copy(session, actor, letter_id=letter_id)
     earlier = get_letter_addressee(session, original)
     is_readdressed = not is_same_address(earlier, addressee)
     if is_readdressed and document.pdf:
