@@ -309,6 +309,7 @@ def test_auditor_database_role_sees_no_secret_or_contact_columns():
         "campaign.is_email_outdated",
         "correction.addressee",
         "exhibit.addressee_only",
+        "exhibit.is_for_email",
     }
 
 
