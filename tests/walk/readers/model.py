@@ -175,8 +175,6 @@ class Model:
     def email_letter(self, letter: Document, entries: Entries) -> list[Email]:
         """Each address in To gets a message that shows the others. Cc gets one of its own."""
         prompts = self.predict_prompts(letter, entries)
-        if entries.enclosure:
-            self.enclosures[entries.enclosure] = RECIPIENT
         if prompts.is_stopped:
             return []
         dropped = {entries.outsider} & set(prompts.new_readers)
